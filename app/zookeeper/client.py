@@ -10,8 +10,8 @@ once it is connected again. The protocols turn the first into a result or ``Refu
 import logging
 import random
 import time
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Any, TypeVar
 
 import eventlet
@@ -127,6 +127,16 @@ def disconnect(client: KazooClient) -> None:
     closing = eventlet.spawn(_close, client)
     with eventlet.Timeout(_CLOSE_DEADLINE_S, False):
         closing.wait()
+
+
+@contextmanager
+def session(hosts: str, **options: Any) -> Iterator[Any]:
+    """A client as from :func:`connect`, until the block ends."""
+    client = connect(hosts, **options)
+    try:
+        yield client
+    finally:
+        disconnect(client)
 
 
 def _close(client: KazooClient) -> None:

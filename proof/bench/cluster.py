@@ -81,22 +81,16 @@ class Cluster(FiveWorkers):
 
     def configure(self, chunk_size: int) -> None:
         """Publish it, and wait until every worker has it."""
-        client = zk.connect(self.hosts, session_timeout_s=10)
-        version = publish(client, {"chunk_size": chunk_size}).mzxid
-        zk.disconnect(client)
+        with zk.session(self.hosts, session_timeout_s=10) as client:
+            version = publish(client, {"chunk_size": chunk_size}).mzxid
         told = f"every worker with chunk_size={chunk_size}"
         _soon(lambda: self.all_have(version, self.who("master")), told)
 
     def footprint(self) -> tuple[int, int, int]:
         """(largest resident size in MiB, znodes but for records, files but for results)."""
-        client = zk.connect(self.hosts, session_timeout_s=10)
-        deadline = zk.Deadline(_ANSWER_S)
-
-        def count(path: str) -> int:
-            return len(zk.wait(client.get_children_async(path), deadline))
-
-        znodes = count(paths.JOBS) + count(paths.OBJECTS) + count(paths.BOARD)
-        zk.disconnect(client)
+        with zk.session(self.hosts, session_timeout_s=10) as client:
+            deadline, roots = zk.Deadline(_ANSWER_S), (paths.JOBS, paths.OBJECTS, paths.BOARD)
+            znodes = sum(len(zk.wait(client.get_children_async(root), deadline)) for root in roots)
         files = [name for name in self.files() if Path(name).parent != self.workers.shared_dir / "results"]
         return max(map(_resident_mib, self.workers.all)), znodes, len(files)
 

@@ -201,11 +201,8 @@ class Sessions:
 
     def open(self, link: Link | None = None) -> Any:
         """A session of its own."""
-        client = zk.connect(
-            link.hosts if link else self.hosts, chroot=self.chroot, session_timeout_s=_SESSION_S
-        )
-        self.closing.callback(zk.disconnect, client)
-        return client
+        hosts = link.hosts if link else self.hosts
+        return self.closing.enter_context(zk.session(hosts, chroot=self.chroot, session_timeout_s=_SESSION_S))
 
     def link(self) -> Link:
         link = Link(self.hosts)
@@ -222,9 +219,7 @@ class Sessions:
 @contextmanager
 def sessions_on(hosts: str) -> Iterator[Sessions]:
     """In a root under ``/demos``, prepared as any run's; all of it is gone at the end."""
-    with ExitStack() as closing:
-        owner = zk.connect(hosts, session_timeout_s=_SESSION_S)
-        closing.callback(zk.disconnect, owner)
+    with zk.session(hosts, session_timeout_s=_SESSION_S) as owner, ExitStack() as closing:
         run = Run(owner, "bench")
         run.open()
         closing.callback(run.close)

@@ -15,7 +15,7 @@ import statistics
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from importlib.util import find_spec
 
@@ -40,13 +40,11 @@ def pages(
     port: int, heard: Callable[[int, bytes], None] = lambda number, line: None, most: int = PAGES
 ) -> Iterator[None]:
     """So many of them, until the block ends."""
-    listeners = [Listener(port, partial(heard, number), "/events?page") for number in range(most)]
-    try:
+    with ExitStack() as ending:
+        for number in range(most):
+            ending.callback(Listener(port, partial(heard, number), "/events?page").close)
         time.sleep(1)
         yield
-    finally:
-        for listener in listeners:
-            listener.close()
 
 
 def latency_ms(cluster: Cluster) -> Iterator[tuple[str, list[float]]]:
@@ -63,16 +61,14 @@ def latency_ms(cluster: Cluster) -> Iterator[tuple[str, list[float]]]:
             if b'"chunk_size":%d,' % size in line:
                 heard.setdefault((number, size), at)
 
-    client = zk.connect(cluster.hosts, session_timeout_s=10)
     called: dict[int, float] = {}
     answered: dict[int, float] = {}
-    with pages(cluster.who("master").port, note):
+    with zk.session(cluster.hosts, session_timeout_s=10) as client, pages(cluster.who("master").port, note):
         for size in sizes:
             called[size] = time.monotonic()
             publish(client, {"chunk_size": size})
             answered[size] = time.monotonic()
             time.sleep(0.3)
-    zk.disconnect(client)
     if len(heard) < PAGES * CHANGES:
         print_to_stderr(f"{PAGES * CHANGES - len(heard)} events of {PAGES * CHANGES} did not come")
     for what, began in (("since the call", called), ("since its answer", answered)):

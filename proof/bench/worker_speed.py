@@ -267,14 +267,13 @@ def history(cluster: Cluster, effort: Effort) -> list[Figure]:
     upload = form(b"a text of a few words\n", "text.txt", job="wordcount")
     took_s: dict[int, float] = {}
     jobs: list[dict[str, bytes]] = []
-    client = zk.connect(cluster.hosts, session_timeout_s=20)
-    try:
-        for ended in (0, *map(effort.times, _ENDED)):
-            add(client, jobs, ended)
-            took_s[ended] = cluster.takeover(signal.SIGKILL, upload)
-    finally:
-        remove(client, jobs)
-        zk.disconnect(client)
+    with zk.session(cluster.hosts, session_timeout_s=20) as client:
+        try:
+            for ended in (0, *map(effort.times, _ENDED)):
+                add(client, jobs, ended)
+                took_s[ended] = cluster.takeover(signal.SIGKILL, upload)
+        finally:
+            remove(client, jobs)
     none, *some = took_s.items()
     return [
         Figure("SIGKILL to upload acknowledged, nothing ended before", none[1], "s", _MOST_S),

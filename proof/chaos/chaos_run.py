@@ -6,7 +6,7 @@ import shutil
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import closing, suppress
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from pathlib import Path
@@ -19,7 +19,6 @@ from app.checker.history import History, HistoryError, Recorder
 from app.checker.timeline import Chapter, page
 from app.checker.verdict import Verdict, worst
 from app.concurrency import run_all
-from app.demo.corner import Run
 from app.demo.recording import NOT_A_RESULT
 from app.demo.servers import ServersError
 from app.zookeeper import client as zk, paths
@@ -29,7 +28,7 @@ from proof.chaos.chaos_site import Site, left_over, site
 from proof.chaos.harms import Harms, StaleTask, torment
 from proof.chaos.loads import PUBLISHERS, Configuration, Trio, UploadLoad
 from proof.common.patience import insist
-from proof.matrix.play import OrdealClients, prepared_root
+from proof.matrix.play import OrdealClients, own_root, prepared_root
 from proof.matrix.schedule import CLIENTS, WRITER
 from proof.matrix.systems import Place, Registers
 
@@ -127,7 +126,7 @@ _SETTLE_S, _QUIET_S, _LEAVINGS_S = 150.0, 2.0, 120.0
 class Chaos:
     """The workers, the groups, their load and the nemesis."""
 
-    def __init__(self, place: Site, run: Run, owner: Any, folder: Path, seed: int) -> None:
+    def __init__(self, place: Site, root: str, owner: Any, folder: Path, seed: int) -> None:
         self._site = place
         self._owner = owner
         self.report = ChaosReport(seed)
@@ -138,11 +137,11 @@ class Chaos:
         self._uploads = UploadLoad(place, random.Random(f"{seed} uploads"))
         choose = random.Random(f"{seed} config")
         self._configuration = Configuration(place, self._recorders["configuration"], choose)
-        zk.ensure(owner, (run.chroot + paths.OBJECTS,), zk.Deadline(_STEP_S))
-        self._register = Registers(Place(place.hosts, place.hosts, "", Path(), seed), root=run.chroot)
-        prepared_root(owner, f"{run.chroot}/trio", place.hosts)
+        zk.ensure(owner, (root + paths.OBJECTS,), zk.Deadline(_STEP_S))
+        self._register = Registers(Place(place.hosts, place.hosts, "", Path(), seed), root=root)
+        prepared_root(owner, f"{root}/trio", place.hosts)
         servers = [one.hosts for one in place.servers.status()]
-        self._trio = Trio(servers, f"{run.chroot}/trio", folder, seed)
+        self._trio = Trio(servers, f"{root}/trio", folder, seed)
         self._clients = {
             name: OrdealClients(group, self._recorders[name], f"{seed} {name}", _THINK_S, WRITER, "bob")
             for name, group in (("register", self._register), ("trio", self._trio))
@@ -253,21 +252,14 @@ class Chaos:
 
 def chaos(hosts: str, seconds: float, seed: int, keep: Path) -> ChaosReport:
     """One run. Where something was broken, or it broke off, ``keep`` has all logs. Raises LessonError."""
-    with ExitStack() as closing:
-        place = closing.enter_context(site(hosts))
-        owner = zk.connect(hosts, session_timeout_s=30)  # it outlives every fault
-        closing.callback(zk.disconnect, owner)
-        run = Run(owner, "chaos")
-        run.open()
-        closing.callback(run.close)
+    with site(hosts) as place, own_root(hosts, "chaos") as (owner, root):
         folder = place.workers.shared_dir.parent / "trio"
         folder.mkdir()
-        played = Chaos(place, run, owner, folder, seed)
-        closing.callback(played.close)
-        played.play(seconds)
-        if played.report.violations or played.report.broke_off:
-            _keep_logs(place, keep)
-        return played.report
+        with closing(Chaos(place, root, owner, folder, seed)) as played:
+            played.play(seconds)
+            if played.report.violations or played.report.broke_off:
+                _keep_logs(place, keep)
+            return played.report
 
 
 def _keep_logs(place: Site, folder: Path) -> None:

@@ -6,7 +6,7 @@ import random
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -229,13 +229,11 @@ def _judged(name: str, act: str, whole: History, servers: History) -> Measured:
 @contextmanager
 def _stage(hosts: str, names: Sequence[str], place: Place) -> Iterator[list[MatrixRow]]:
     """The rows, each in a root and a folder of its own; all of it gone afterwards."""
-    owner = zk.connect(hosts, session_timeout_s=30)  # it outlives every fault
-    run, systems = Run(owner, "matrix"), list[System]()
-    with tempfile.TemporaryDirectory(prefix="matrix-") as folder:
+    systems: list[System] = []
+    with tempfile.TemporaryDirectory(prefix="matrix-") as folder, own_root(hosts, "matrix") as (owner, top):
         try:
-            run.open()
             for name in names:
-                root, disks = f"{run.chroot}/{name}", Path(folder) / name
+                root, disks = f"{top}/{name}", Path(folder) / name
                 disks.mkdir()
                 prepared_root(owner, root, hosts)
                 systems.append(SYSTEMS[name](replace(place, chroot=root, folder=disks)))
@@ -245,18 +243,21 @@ def _stage(hosts: str, names: Sequence[str], place: Place) -> Iterator[list[Matr
             raise InDoubt(f"ZooKeeper fell silent ({error!r}): nothing was measured; try again") from error
         finally:
             run_all(*(system.close for system in systems))
-            run.close()
-            zk.disconnect(owner)
+
+
+@contextmanager
+def own_root(hosts: str, name: str) -> Iterator[tuple[Any, str]]:
+    """A run's root, and its owner, whose session outlives every fault; both gone afterwards."""
+    with zk.session(hosts, session_timeout_s=30) as owner, closing(Run(owner, name)) as run:
+        run.open()
+        yield owner, run.chroot
 
 
 def prepared_root(owner: Any, root: str, hosts: str) -> None:
     """A root of its own for one row, inside of the run's."""
     zk.ensure(owner, (root,), zk.Deadline(STEP_S))
-    inside = zk.connect(hosts, chroot=root, session_timeout_s=10, deadline_s=STEP_S)
-    try:
+    with zk.session(hosts, chroot=root, session_timeout_s=10, deadline_s=STEP_S) as inside:
         prepare(inside, zk.Deadline(STEP_S))
-    finally:
-        zk.disconnect(inside)
 
 
 def _torment(
