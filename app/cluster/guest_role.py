@@ -39,7 +39,6 @@ class GuestRole:
         self._changed = changed
         self._turn = semaphore.Semaphore()  # orders, one at a time
         self._actor: Actor | None = None
-        self._part: Part | None = None
         self._disk: Disk | None = None
         self._primaries: dict[int, Primary] = {}
         self._led = 0
@@ -113,10 +112,9 @@ class GuestRole:
             raise Refused(f"{self._name} was told to start, but not what")
         if self._actor is not None:
             return  # the order was given twice: its answer was lost
-        self._part = ask.part
         if ask.part.kind == "member":
             self._disk = tpool.execute(Disk, self._folder)
-        actor = Actor(self._hosts, self._chroot, ask.part.session_timeout_s, self._roles)
+        actor = Actor(self._hosts, self._chroot, ask.part.session_timeout_s, partial(self._roles, ask.part))
         try:
             actor.start()
         except BaseException:
@@ -124,9 +122,7 @@ class GuestRole:
             raise
         self._actor = actor
 
-    def _roles(self, client: KazooClient) -> list[Role]:
-        part = self._part
-        assert part is not None
+    def _roles(self, part: Part, client: KazooClient) -> list[Role]:
         client.add_listener(lambda state: self._changed())
         if part.kind == "config":
             told = partial(ConfigReplica, on_apply=self._applied, on_reject=self._changed)
