@@ -10,6 +10,7 @@ import os
 import random
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain, count
@@ -185,11 +186,9 @@ class Checked(Plain):
         deadline = zk.Deadline(OPERATION_S)
         while True:
             seen = self._get(client, key, deadline)[2]
-            try:
+            with suppress(BadVersionError):  # another writer was first; ours did not happen
                 done = self._sessions[client].set_async(f"/{key}", value.encode(), version=seen)
                 return zk.wait(done, deadline).mzxid, ""
-            except BadVersionError:
-                continue  # another writer was first; ours did not happen
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
         deadline = zk.Deadline(OPERATION_S)
@@ -197,11 +196,9 @@ class Checked(Plain):
             value, version, seen = self._get(client, key, deadline)
             check = self._sessions[client].transaction()
             check.check(f"/{key}", seen)
-            try:
+            with suppress(zk.TransactionFailed):  # it was old, or has changed meanwhile
                 zk.commit(check, deadline)
                 return value, version
-            except zk.TransactionFailed:
-                continue  # it was old, or has changed meanwhile
 
 
 # -- primary-backup among three members; each transaction is a key of its own, written once --
@@ -400,10 +397,8 @@ class Registers(OneKey):
         self._register(self._replicas(act, WRITER), timeout_s=STEP_S).create()
         for client in CLIENTS:
             replicas = self._replicas(act, client)
-            self._registers[client, act] = self._register(replicas, timeout_s=OPERATION_S)
-        self._registers[WRITER, act] = self._register(
-            self._replicas(act, WRITER), timeout_s=OPERATION_S, on_answer=self._progress.on_answer
-        )
+            watched: dict[str, Any] = {"on_answer": self._progress.on_answer} if client == WRITER else {}
+            self._registers[client, act] = self._register(replicas, timeout_s=OPERATION_S, **watched)
         super().begin(act)
 
     def write(self, client: str, key: str, value: str) -> Version | None:

@@ -30,7 +30,7 @@ HEADS: dict[Guarantee, str] = {
 FAULTS = {"none": "no faults", "standard": "faults"}
 _TITLE, _CELL = 36, 12
 _WIDTH = _TITLE + len(HEADS) * (_CELL + 1)
-
+_WRAPPER = textwrap.TextWrapper(_WIDTH, subsequent_indent="    ", break_long_words=False)
 
 # Mechanism, faults, and the sentence that convicts: several guarantees may fall by one witness.
 Place: TypeAlias = tuple[str, str, str]
@@ -91,12 +91,8 @@ def _witnesses(rows: Sequence[Measured], numbers: Mapping[Place, int]) -> Iterat
     for row in rows:
         for place, guarantees in convicting(row).items():
             what = f"{row.mechanism.title}, {FAULTS[row.faults]}"
-            yield from _wrapped(f"{numbers[place]:2}. {what}: not {', not '.join(guarantees)}", "    ")
-            yield from _wrapped(f"    {place[2]}", "    ")
-
-
-def _wrapped(text: str, indent: str) -> list[str]:
-    return textwrap.wrap(text, _WIDTH, subsequent_indent=indent, break_long_words=False)
+            yield from _WRAPPER.wrap(f"{numbers[place]:2}. {what}: not {', not '.join(guarantees)}")
+            yield from _WRAPPER.wrap(f"    {place[2]}")
 
 
 def as_json(rows: Sequence[Measured], seed: int) -> dict[str, Any]:
@@ -165,8 +161,13 @@ def write(folder: Path, rows: Sequence[Measured], seed: int) -> Path:
     for row in rows:
         for place, guarantees in convicting(row).items():
             (folder / f"{numbers[place]}.html").write_text(_timeline(row, guarantees), encoding="utf-8")
+    template = Template(Path(__file__).with_name("table.html").read_text(encoding="utf-8"), autoescape=True)
+    made = template.render(
+        said=verdict(rows), guarantees=GUARANTEES, numbers=numbers, cell=cell, faults=FAULTS, seed=seed,
+        mechanisms=[(mechanism, [*its]) for mechanism, its in groupby(rows, attrgetter("mechanism"))],
+    )  # fmt: skip
     index = folder / "index.html"
-    index.write_text(_index(rows, numbers, seed), encoding="utf-8")
+    index.write_text(made, encoding="utf-8")
     return index
 
 
@@ -181,12 +182,3 @@ def _timeline(row: Measured, guarantees: Sequence[Guarantee]) -> str:
     title = f"{row.mechanism.title}, {FAULTS[row.faults]}"
     judged = Verdict("violated", finding.sentence, witness)
     return page(title, [Chapter(title, shown, judged, ", ".join(guarantees))])
-
-
-def _index(rows: Sequence[Measured], numbers: Mapping[Place, int], seed: int) -> str:
-    template = Template(Path(__file__).with_name("table.html").read_text(encoding="utf-8"), autoescape=True)
-    made = template.render(
-        said=verdict(rows), guarantees=GUARANTEES, numbers=numbers, cell=cell, faults=FAULTS, seed=seed,
-        mechanisms=[(mechanism, [*its]) for mechanism, its in groupby(rows, attrgetter("mechanism"))],
-    )  # fmt: skip
-    return str(made)
