@@ -186,18 +186,25 @@ def servers(ensemble: Ensemble) -> Iterator[Servers]:
     orders.mend()
 
 
+def synced(client: Any) -> Any:
+    """The same client, once its server lags behind nobody."""
+    zk.wait(client.sync_async("/"), zk.Deadline(20))
+    return client
+
+
+def listed(client: Any, path: str) -> list[str]:
+    """The children that a znode has by now, whoever has made them."""
+    return sorted(zk.wait(synced(client).get_children_async(path), zk.Deadline(20)))
+
+
 @contextmanager
 def visit(hosts: str) -> Iterator[Any]:
     """A client for a moment, of a server that lags behind nobody.
 
     Not for longer: while a test waits for processes its green threads stand still, and its session runs out.
     """
-    client = zk.connect(hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30)
-    try:
-        zk.wait(client.sync_async("/"), zk.Deadline(20))
-        yield client
-    finally:
-        zk.disconnect(client)
+    with zk.session(hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30) as client:
+        yield synced(client)
 
 
 def znodes_below(hosts: str, *roots: str) -> set[str]:
@@ -235,9 +242,9 @@ class Place:
         self._closing.callback(zk.disconnect, client)
         return client
 
-    def link(self) -> Link:
-        """A link that can be cut."""
-        link: Link = around().link(self.hosts)
+    def link(self, hosts: str = "") -> Link:
+        """A link that can be cut; to these servers alone, if some are named."""
+        link: Link = around().link(hosts or self.hosts)
         self._closing.callback(link.close)
         return link
 

@@ -11,6 +11,7 @@ from app.zookeeper import client as zk
 from app.zookeeper.reconcile import Reconciler
 from app.zookeeper.surroundings import around
 from tests.integration import simulated
+from tests.integration.pair_cast import Cast
 
 NEVER_S = 3600.0
 _ATTEMPTS = 10
@@ -69,6 +70,11 @@ def watching(place):
 @pytest.fixture
 def link(place):
     return place.link()
+
+
+@pytest.fixture
+def cast(place, tmp_path):
+    return Cast(place, tmp_path)
 
 
 @pytest.fixture

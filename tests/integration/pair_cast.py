@@ -10,11 +10,13 @@ import uuid
 from collections.abc import Callable
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 import eventlet
 
 from app.cluster.member import Member
+from app.concurrency import ending
 from app.consistency.engine.disk import Disk
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Ack, Digest, job_id_for, read_ack, read_outcome
@@ -22,7 +24,7 @@ from app.consistency.primary_backup import Backup, Primary
 from app.errors import InDoubt
 from app.zookeeper import client as zk, paths
 from app.zookeeper.link import Link
-from tests.conftest import STEADY_SESSION_S, eventually
+from tests.conftest import STEADY_SESSION_S, eventually, listed, synced
 
 # Long enough for a loaded machine where an ACK is to come, short where a test waits for it in vain.
 PATIENT_S, IMPATIENT_S = 40.0, 0.4
@@ -159,26 +161,21 @@ class Cast:
     # -- the store, seen by nobody's link --
 
     def epoch(self):
-        zk.wait(self.eyes.sync_async(paths.EPOCH), zk.Deadline(20))  # our server may lag behind theirs
-        data, stat = zk.wait(self.eyes.get_async(paths.EPOCH), zk.Deadline(20))
+        data, stat = zk.wait(synced(self.eyes).get_async(paths.EPOCH), zk.Deadline(20))
         return Epoch.from_znode(data, stat.version)
 
     def jobs(self):
-        zk.wait(self.eyes.sync_async(paths.JOBS), zk.Deadline(20))
-        return list(zk.wait(self.eyes.get_children_async(paths.JOBS), zk.Deadline(20)))
+        return listed(self.eyes, paths.JOBS)
 
     def payload(self, job_id):
-        zk.wait(self.eyes.sync_async(paths.JOBS), zk.Deadline(20))
-        found = zk.get(self.eyes, paths.job(job_id), zk.Deadline(20))
+        found = zk.get(synced(self.eyes), paths.job(job_id), zk.Deadline(20))
         return found[0] if found else None
 
     def outcome(self, job_id):
-        zk.wait(self.eyes.sync_async(paths.JOBS), zk.Deadline(20))
-        return read_outcome(self.eyes, job_id, zk.Deadline(20))
+        return read_outcome(synced(self.eyes), job_id, zk.Deadline(20))
 
     def ack(self, job_id):
-        zk.wait(self.eyes.sync_async(paths.JOBS), zk.Deadline(20))
-        return read_ack(self.eyes, job_id, zk.Deadline(20))
+        return read_ack(synced(self.eyes), job_id, zk.Deadline(20))
 
     def create(self, path, data):
         zk.wait(self.eyes.create_async(path, data), zk.Deadline(20))
@@ -218,18 +215,12 @@ class Ending:
     """A call in a green thread of its own, and how it ended: a result, or an exception."""
 
     def __init__(self, call, *args):
-        self._thread = eventlet.spawn(self._run, call, *args)
-
-    @staticmethod
-    def _run(call, *args):
-        try:
-            return call(*args)
-        except Exception as error:  # noqa: BLE001 (handed to the test, which asserts its type)
-            return error
+        self._thread = eventlet.spawn(ending, partial(call, *args))
 
     def get(self):
         with eventlet.Timeout(60):
-            return self._thread.wait()
+            result, error = self._thread.wait()
+        return error or result
 
 
 def asked_again(call, *args):

@@ -12,8 +12,7 @@ from app.consistency.engine.versions import UNWRITTEN, decode
 from app.consistency.quorum import Quorum, Register
 from app.demo.recording import NOT_A_RESULT, recorded_read, recorded_write
 from app.zookeeper import client as zk, paths
-from app.zookeeper.surroundings import around
-from tests.conftest import STEADY_SESSION_S, eventually
+from tests.conftest import STEADY_SESSION_S, eventually, synced
 
 ALL = (1, 2, 3, 4, 5)
 OBJECT = "array"
@@ -61,9 +60,7 @@ class Cast:
 
     def client_of(self, servers):
         """A session that never leaves these servers."""
-        link = around().link(servers)
-        self.place._closing.callback(link.close)
-        return self.place.client(link, STEADY_SESSION_S)
+        return self.place.client(self.place.link(servers), STEADY_SESSION_S)
 
     def replicas(self):
         return Staged(self.askers.values())
@@ -79,9 +76,8 @@ class Cast:
 
     def znodes(self):
         """Each replica's bytes and the transaction that wrote them; None where the znode is gone."""
-        deadline = zk.Deadline(20)
-        zk.wait(self.director.sync_async("/"), deadline)
-        found = {index: zk.get(self.director, paths.replica(OBJECT, index), deadline) for index in ALL}
+        director = synced(self.director)
+        found = {index: zk.get(director, paths.replica(OBJECT, index), zk.Deadline(20)) for index in ALL}
         return {index: (node[0], node[1].mzxid) if node else None for index, node in found.items()}
 
     def held(self):
@@ -93,9 +89,7 @@ class Cast:
 
     def owner(self, index):
         """The session that hosts the replica."""
-        deadline = zk.Deadline(20)
-        zk.wait(self.director.sync_async("/"), deadline)
-        found = zk.get(self.director, paths.host(index), deadline)
+        found = zk.get(synced(self.director), paths.host(index), zk.Deadline(20))
         return found[1].ephemeralOwner if found else None
 
     def until_online(self, *indices):

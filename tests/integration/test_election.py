@@ -1,7 +1,7 @@
 """Who leads and who backs up, on three real servers: seats, epochs, and what fences them."""
 
 from functools import partial
-from unittest.mock import Mock
+from unittest.mock import Mock, create_autospec
 
 import eventlet
 import pytest
@@ -13,7 +13,7 @@ from app.cluster.election import Candidate, Roles, prepare
 from app.consistency.engine.fencing import NO_EPOCH, Epoch
 from app.errors import InDoubt
 from app.zookeeper import client as zk, paths
-from tests.conftest import STEADY_SESSION_S, eventually
+from tests.conftest import STEADY_SESSION_S, eventually, listed, synced
 from tests.integration.conftest import expire
 from tests.integration.pair_cast import when_sent
 from tests.integration.simulated import on_real_servers
@@ -87,12 +87,10 @@ class Stands:
         return a, self.epoch()
 
     def seats(self):
-        zk.wait(self.eyes.sync_async(paths.ELECTION), zk.Deadline(20))
-        return list(zk.wait(self.eyes.get_children_async(paths.ELECTION), zk.Deadline(20)))
+        return listed(self.eyes, paths.ELECTION)
 
     def epoch(self):
-        zk.wait(self.eyes.sync_async(paths.EPOCH), zk.Deadline(20))
-        data, stat = zk.wait(self.eyes.get_async(paths.EPOCH), zk.Deadline(20))
+        data, stat = zk.wait(synced(self.eyes).get_async(paths.EPOCH), zk.Deadline(20))
         return Epoch.from_znode(data, stat.version)
 
     def write(self, path, data):
@@ -266,18 +264,12 @@ def test_a_seat_that_somebody_removed_is_taken_again(stands):
 
 
 def test_a_change_that_can_never_succeed_does_not_make_it_spin(stands, monkeypatch):
-    looks = []
-    look = Candidate._look
-
-    def counted(self, deadline):
-        looks.append("look")
-        return look(self, deadline)
-
-    monkeypatch.setattr(Candidate, "_look", counted)
+    look = create_autospec(Candidate._look, side_effect=Candidate._look)
+    monkeypatch.setattr(Candidate, "_look", look)
     zk.wait(stands.eyes.delete_async(paths.EPOCH), zk.Deadline(20))
     a = stands.stander("a")
     eventlet.sleep(0.3)
-    assert len(looks) < 10
+    assert 0 < look.call_count < 10
     prepare(stands.eyes, zk.Deadline(20))
     a.candidate._reconciler.wake()  # the next look, which comes by itself within seconds
     eventually(lambda: a.part == "lead")

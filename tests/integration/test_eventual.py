@@ -4,6 +4,7 @@ import json
 import time
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import eventlet
 import pytest
@@ -30,7 +31,7 @@ from app.demo.corner import remove
 from app.demo.recording import NOT_A_RESULT, recorded_write
 from app.errors import InDoubt, Malformed, Refused
 from app.zookeeper import client as zk, paths
-from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, follower_of, leader_of
+from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, follower_of, leader_of, synced
 from tests.integration.conftest import NEVER_S, cut
 from tests.integration.simulated import on_real_servers
 
@@ -47,15 +48,13 @@ def seen(one, key):
 
 
 def stored(client):
-    zk.wait(client.sync_async(paths.CONFIG), zk.Deadline(20))  # our server may lag behind the publisher's
-    data, stat = zk.wait(client.get_async(paths.CONFIG), zk.Deadline(20))
+    data, stat = zk.wait(synced(client).get_async(paths.CONFIG), zk.Deadline(20))
     return json.loads(data), stat
 
 
 def announced(client, name="replica-1"):
     """(the version that a replica says it has applied, the session that says so)"""
-    zk.wait(client.sync_async(paths.NODES), zk.Deadline(20))
-    found = zk.get(client, paths.node(name), zk.Deadline(20))
+    found = zk.get(synced(client), paths.node(name), zk.Deadline(20))
     return (json.loads(found[0])["config_version"], found[1].ephemeralOwner) if found else None
 
 
@@ -80,18 +79,10 @@ def stat(mzxid):
 
 def noting(client, *names):
     """Which of these methods of a client are called from now on, in their order."""
-    calls = []
-
-    def noted(name, method):
-        def call(*given, **more):
-            calls.append(name)
-            return method(*given, **more)
-
-        return call
-
+    noted = Mock(wraps=SimpleNamespace(**{name: getattr(client, name) for name in names}))
     for name in names:
-        setattr(client, name, noted(name, getattr(client, name)))
-    return calls
+        setattr(client, name, getattr(noted, name))
+    return noted.method_calls
 
 
 def cut_before_a_write(monkeypatch, publisher, link, *, requests):
@@ -147,7 +138,7 @@ def test_a_copy_asks_for_what_is_current_before_it_reads_for_the_first_time(plac
     """A session that has just begun may be on a follower that lags."""
     calls = noting(client, "sync_async", "get")
     place.started(ConfigReplica(client, "replica-1", refresh_s=NEVER_S))
-    assert calls[:2] == ["sync_async", "get"]
+    assert [name for name, _, _ in calls[:2]] == ["sync_async", "get"]
 
 
 def test_a_stopped_copy_applies_and_announces_nothing_more(place):
@@ -380,27 +371,13 @@ def test_a_copy_that_outlives_its_run_makes_nothing_anew_and_goes_on(place, clie
 
 @pytest.mark.parametrize("vanishes", ["before it is set", "before it is deleted"])
 def test_a_former_sessions_znode_that_vanishes_meanwhile_is_made_anew(vanishes):
-    done = []
-
-    def answer(name, value):
-        done.append(name)
-
-        def get(timeout):
-            if isinstance(value, Exception):
-                raise value
-            return value
-
-        return SimpleNamespace(get=get)
-
-    gone, made = vanishes == "before it is set", SimpleNamespace(mzxid=9)
-    client = SimpleNamespace(
-        client_id=(7, b""),
-        set_async=lambda *_: answer("set", NoNodeError() if gone else SimpleNamespace(ephemeralOwner=6)),
-        delete_async=lambda *_: answer("delete", NoNodeError()),
-        create_async=lambda *_, **__: answer("create", NodeExistsError() if gone else ("/x", made)),
-    )
+    gone, client = vanishes == "before it is set", Mock(client_id=(7, b""))
+    client.set_async.return_value.get.side_effect = [NoNodeError() if gone else Mock(ephemeralOwner=6)]
+    client.delete_async.return_value.get.side_effect = [NoNodeError()]
+    client.create_async.return_value.get.side_effect = [NodeExistsError() if gone else ("/x", stat(9))]
     assert put_ephemeral(client, "/x", b"") == (-1 if gone else 9)
-    assert done == ["set", "create"] if gone else ["set", "delete", "create"]
+    done = [name.removesuffix("_async") for name, _, _ in client.method_calls]
+    assert done == (["set", "create"] if gone else ["set", "delete", "create"])
 
 
 def test_the_current_version_is_what_every_copy_will_hold(place, client):
@@ -552,15 +529,15 @@ def test_a_follower_that_only_lags_is_no_reset(place):
     """A get that answers with the past until a sync has been done, as a lagging follower does."""
     published = publish(place.client(), {"chunk_size": 5})
     one = replica(place, refresh_s=NEVER_S)
-    real, synced = one._client, list[str]()
+    real, syncs = one._client, list[str]()
 
     def get(path, watch=None):
-        if synced:
+        if syncs:
             return real.get_async(path)
         return SimpleNamespace(get=lambda timeout: (encoded({"chunk_size": 4}), stat(published.mzxid - 1)))
 
     def sync(path):
-        synced.append(path)
+        syncs.append(path)
         return real.sync_async(path)
 
     one._client = SimpleNamespace(get_async=get, sync_async=sync, connected=True)
@@ -568,7 +545,7 @@ def test_a_follower_that_only_lags_is_no_reset(place):
         one.refresh()
     finally:
         one._client = real
-    assert synced
+    assert syncs
     assert (one.copy, one.resets) == (published, 0)
 
 

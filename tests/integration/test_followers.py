@@ -57,12 +57,9 @@ def test_a_root_that_was_deleted_is_made_again_and_followed_again(place):
 
 def test_a_run_that_is_over_is_not_begun_again(place, client):
     """Who removes it would never come to an end."""
-    gone = zk.connect(place.hosts, chroot=f"{place.chroot}/gone", session_timeout_s=10, deadline_s=30)
-    try:
-        with pytest.raises(NoNodeError):
-            children(gone, paths.JOBS, zk.Deadline(20))
-    finally:
-        zk.disconnect(gone)
+    session = zk.session(place.hosts, chroot=f"{place.chroot}/gone", session_timeout_s=10, deadline_s=30)
+    with session as gone, pytest.raises(NoNodeError):
+        children(gone, paths.JOBS, zk.Deadline(20))
     assert not zk.wait(client.exists_async("/gone"), zk.Deadline(20))
 
 

@@ -16,6 +16,7 @@ from app.cluster import guests as module
 from app.cluster.election import prepare
 from app.cluster.guests import Guests
 from app.cluster.messages import Part, Request
+from app.concurrency import ending
 from app.consistency.engine.disk import sha256
 from app.consistency.eventual import INITIAL, publish
 from app.demo.corner import Run
@@ -23,7 +24,7 @@ from app.demo.pod_client import GuestPods
 from app.demo.pods import GuestPod
 from app.errors import BadSettingError, InDoubt, Malformed, NoBackup, Refused
 from app.zookeeper import client as zk, paths
-from tests.conftest import SESSION_S, STEADY_SESSION_S, Place, eventually, listening, visit
+from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, listening, visit
 from tests.integration.simulated import on_real_servers
 
 STEP_S = 20.0
@@ -37,7 +38,6 @@ class Inn:
     """A worker's main session with its guests, and the sessions of demos; none of it in a chroot."""
 
     hosts: str
-    place: Place
     folder: Path
     name: str
     client: Any
@@ -92,15 +92,12 @@ class Running:
 
 @pytest.fixture
 def inn(ensemble, place, tmp_path):
-    client = zk.connect(ensemble.hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30)
     name = f"inn-{place.chroot[-8:]}"
-    guests = Guests(client, name, ensemble.hosts, tmp_path / "guests")
-    guests.start()
-    try:
-        yield Inn(ensemble.hosts, place, tmp_path / "guests", name, client, guests)
-    finally:
+    with visit(ensemble.hosts) as client:
+        guests = Guests(client, name, ensemble.hosts, tmp_path / "guests")
+        guests.start()
+        yield Inn(ensemble.hosts, tmp_path / "guests", name, client, guests)
         guests.stop()
-        zk.disconnect(client)
 
 
 @pytest.fixture
@@ -271,14 +268,14 @@ def test_a_silent_pod_leaves_its_asker_in_doubt(inn, running):
     with pytest.raises(InDoubt, match="no reply from"):
         running.pod_client.ask("silent", 1.0)
     began = time.monotonic()
-    waiting = eventlet.spawn(in_doubt, lambda: running.pod_client.ask("silent", 200.0))
+    waiting = eventlet.spawn(ending, lambda: running.pod_client.ask("silent", 200.0))
     eventlet.sleep(0.3)
     with suppress(NoNodeError):
         zk.wait(running.client.delete_async(paths.here(inn.name)), zk.Deadline(STEP_S))
     eventually(lambda: running.pod_client.report is None, what="it is gone")
     with pytest.raises(InDoubt):
         pod.cut()
-    assert waiting.wait()
+    assert isinstance(waiting.wait()[1], InDoubt)
     assert time.monotonic() - began < 150  # who waits for an answer hears of it, too
 
 
@@ -301,14 +298,6 @@ def test_a_worker_that_ends_takes_its_guests_along(inn, running):
     eventually(lambda: running.pod_client.report is None, what="the demo hears of it")
     with pytest.raises(InDoubt):
         pod.roles[0].silent_s  # noqa: B018 (asks)
-
-
-def in_doubt(action):
-    try:
-        action()
-    except InDoubt:
-        return True
-    return False
 
 
 def answered(client, path):

@@ -9,16 +9,11 @@ from app.mapreduce.master import job_history
 from app.mapreduce.master.job_history import JobHistory, is_forgettable
 from app.mapreduce.records import Manifest, Result
 from app.zookeeper import client as zk, paths
-from tests.integration.pair_cast import Cast, new_id
+from tests.integration.pair_cast import new_id
 
 MANIFEST = Manifest(job="equalize", name="a.tif", size=3, sha256="0" * 64)
 RESULT = Result(state="failed", job="equalize", name="a.tif", error="it was too dark")
 DAY_S = 86_400.0
-
-
-@pytest.fixture
-def cast(place, tmp_path):
-    return Cast(place, tmp_path)
 
 
 def retired(cast, primary, past, payload=b"a payload"):

@@ -6,6 +6,7 @@ Where the order of steps matters the two roles are made by hand; tests with *mem
 import errno
 import os
 from functools import partial
+from unittest.mock import Mock
 
 import eventlet
 import pytest
@@ -20,7 +21,6 @@ from tests.conftest import SESSION_S, eventually, leader_of
 from tests.integration.conftest import expire
 from tests.integration.pair_cast import (
     IMPATIENT_S,
-    Cast,
     Ending,
     asked_again,
     crash,
@@ -29,11 +29,6 @@ from tests.integration.pair_cast import (
     valid_ack,
     when_sent,
 )
-
-
-@pytest.fixture
-def cast(place, tmp_path):
-    return Cast(place, tmp_path)
 
 
 @pytest.fixture
@@ -279,18 +274,11 @@ def test_an_ack_that_is_not_the_backups_own_does_not_count_and_the_real_one_repl
 def test_only_a_forged_ack_makes_it_aborted_and_waiting_for_another_asks_nothing(cast, monkeypatch, job_id):
     """Watches, never polling."""
     a, _, primary = cast.recorded(IMPATIENT_S)
-    asked = []
-    exists_async = a.client.exists_async
-
-    def counted(path, watch=None):
-        asked.append(path)
-        return exists_async(path, watch)
-
-    monkeypatch.setattr(a.client, "exists_async", counted)
+    monkeypatch.setattr(a.client, "exists_async", Mock(wraps=a.client.exists_async))
     a.on["published"] = partial(cast.create, paths.backup_ack(job_id), b"ACK")
     with pytest.raises(Aborted):
         primary.submit(job_id, b"payload")
-    assert len(asked) <= 3
+    assert a.client.exists_async.call_count <= 3
 
 
 def test_a_copy_that_the_backup_cannot_keep_is_not_acknowledged_and_does_not_hold_up_the_next(

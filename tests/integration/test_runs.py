@@ -1,8 +1,9 @@
 """Runs keep to their own corner, leave nothing behind, and sweep only what nobody owns any more."""
 
 import time
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
+from unittest.mock import Mock
 
 import eventlet
 import pytest
@@ -13,7 +14,7 @@ from app.demo import corner as runs
 from app.demo.corner import Run, remove, sweep
 from app.errors import Unreachable
 from app.zookeeper import client as zk, paths
-from tests.conftest import STEADY_SESSION_S, eventually
+from tests.conftest import STEADY_SESSION_S, eventually, listed, synced
 from tests.integration.conftest import cut
 
 STEP_S = 20.0
@@ -25,28 +26,18 @@ pytestmark = pytest.mark.usefixtures("no_trouble")
 @contextmanager
 def opened(place, name="easy", link=None):
     """A run within the test's own corner, so that it sweeps nobody else's."""
-    run = Run(place.client(link), name)
-    run.open()
-    try:
+    with closing(Run(place.client(link), name)) as run:
+        run.open()
         yield run
-    finally:
-        run.close()
-
-
-def children(client, path):
-    zk.wait(client.sync_async("/"), zk.Deadline(STEP_S))  # its server may be behind the run's
-    found = zk.wait(client.get_children_async(path), zk.Deadline(STEP_S))
-    return sorted(found)
 
 
 def exists(client, path):
-    zk.wait(client.sync_async("/"), zk.Deadline(STEP_S))
-    return zk.wait(client.exists_async(path), zk.Deadline(STEP_S))
+    return zk.wait(synced(client).exists_async(path), zk.Deadline(STEP_S))
 
 
-def abandoned(client, name="killed-1"):
+def abandoned(client):
     """What a killed run leaves: a root with something in it, and no owner."""
-    root = paths.run(name)
+    root = paths.run("killed-1")
     zk.ensure(client, (f"{root}/nodes", f"{root}/objects/x/replica_1"), zk.Deadline(STEP_S))
     return root
 
@@ -63,9 +54,9 @@ def test_two_runs_at_once_see_nothing_of_each_other(place, watching):
                 data, _ = zk.wait(corner.get_async(paths.CONFIG), zk.Deadline(STEP_S))
                 assert data == b'{"chunk_size":%d}' % (number + 1)
                 zk.disconnect(corner)
-        assert children(watching, paths.DEMOS) == [one.id]
+        assert listed(watching, paths.DEMOS) == [one.id]
         assert exists(watching, one.chroot + paths.CONFIG)
-    assert children(watching, paths.DEMOS) == []
+    assert listed(watching, paths.DEMOS) == []
 
 
 def test_a_runs_name_can_be_read_and_is_owned_at_once(place, watching):
@@ -81,7 +72,7 @@ def test_closing_removes_everything_however_deep_and_wide(place, watching):
         made = [watching.create_async(f"{phase}/task_{task}") for phase in phases for task in range(50)]
         for result in made:
             zk.wait(result, zk.Deadline(GENEROUS_S))
-    assert children(watching, paths.DEMOS) == []
+    assert listed(watching, paths.DEMOS) == []
     assert run._heart.dead
     assert not run._client.state_listeners
 
@@ -101,16 +92,16 @@ def test_an_ownerless_root_is_left_alone_for_a_minute_and_then_swept_with_all_th
     eventlet.sleep(0.4)
     with opened(place) as run:
         assert not exists(watching, root)
-        assert children(watching, paths.DEMOS) == [run.id]
+        assert listed(watching, paths.DEMOS) == [run.id]
 
 
 def test_a_root_that_vanishes_while_it_is_looked_at_is_passed_over(place, monkeypatch):
     with opened(place) as run:
         zk.ensure(run._client, (paths.run("ghost"),), zk.Deadline(STEP_S))
-        listed = run._client.get_children_async(paths.DEMOS)
-        assert "ghost" in zk.wait(listed, zk.Deadline(STEP_S))
+        answer = run._client.get_children_async(paths.DEMOS)
+        assert "ghost" in zk.wait(answer, zk.Deadline(STEP_S))
         zk.wait(run._client.delete_async(paths.run("ghost")), zk.Deadline(STEP_S))
-        monkeypatch.setattr(run._client, "get_children_async", lambda path: listed)
+        monkeypatch.setattr(run._client, "get_children_async", lambda path: answer)
         assert sweep(run._client, run.chroot) == []
         monkeypatch.undo()
 
@@ -122,7 +113,7 @@ def test_an_owned_root_is_never_swept_however_old(place, monkeypatch, watching):
         with opened(place) as new:
             eventlet.sleep(0.3)
             assert sweep(new._client, new.chroot) == []
-            assert children(watching, paths.DEMOS) == sorted([old.id, new.id])
+            assert listed(watching, paths.DEMOS) == sorted([old.id, new.id])
 
 
 def test_a_killed_run_is_swept_and_hears_of_it_quietly_if_it_was_only_cut_off(place, monkeypatch, caplog):
@@ -135,7 +126,7 @@ def test_a_killed_run_is_swept_and_hears_of_it_quietly_if_it_was_only_cut_off(pl
             eventlet.sleep(0.4)
             with opened(place) as run:
                 eventually(lambda: sweep(run._client, run.chroot) or not exists(watching, lost.chroot))
-                assert children(watching, paths.DEMOS) == [run.id]
+                assert listed(watching, paths.DEMOS) == [run.id]
         eventually(lambda: f"{lost.chroot} is gone" in caplog.text)
         assert not exists(watching, lost.chroot)
 
@@ -219,11 +210,11 @@ def always_one_more(monkeypatch, client, root, times):
     list_tree, left = zk.subtree, iter(range(times))
 
     def then_one_more(*arguments):
-        listed = list_tree(*arguments)
+        tree = list_tree(*arguments)
         for number in left:
             zk.ensure(client, (f"{root}/nodes/late-{number}",), zk.Deadline(STEP_S))
             break
-        return listed
+        return tree
 
     monkeypatch.setattr(zk, "subtree", then_one_more)
 
@@ -244,17 +235,11 @@ def test_removing_against_who_never_stops_adding_ends_with_the_deadline(client, 
     assert time.monotonic() - began < GENEROUS_S
 
 
-def test_a_quiet_tree_is_removed_in_one_pass(place, monkeypatch):
-    client, passes, list_tree = place.client(), list[str](), zk.subtree
+def test_a_quiet_tree_is_removed_in_one_pass(client, monkeypatch):
     root = abandoned(client)
-
-    def noted(one, roots, deadline):
-        passes.extend(roots)
-        return list_tree(one, roots, deadline)
-
-    monkeypatch.setattr(zk, "subtree", noted)
+    monkeypatch.setattr(zk, "subtree", Mock(wraps=zk.subtree))
     remove(client, root, zk.Deadline(GENEROUS_S))
-    assert passes == [root]
+    assert [call.args[1] for call in zk.subtree.call_args_list] == [[root]]
 
 
 def test_what_another_has_removed_after_the_tree_was_listed_is_gone_too(place, monkeypatch):

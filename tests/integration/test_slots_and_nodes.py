@@ -8,17 +8,11 @@ from app.consistency.engine.announcement import Announcement
 from app.web.pod_status import Pods
 from app.zookeeper import client as zk, paths
 from app.zookeeper.reconcile import troubles_of
-from tests.conftest import STEADY_SESSION_S, eventually
+from tests.conftest import STEADY_SESSION_S, eventually, listed
 
 
 def slot(place, name, client=None):
     return place.started(Slot(client or place.client(), name, lambda: None))
-
-
-def hosting(client):
-    """The slots that are taken now."""
-    zk.wait(client.sync_async(paths.HOSTS), zk.Deadline(20))  # our server may lag behind theirs
-    return list(zk.wait(client.get_children_async(paths.HOSTS), zk.Deadline(20)))
 
 
 def test_by_number_a_worker_takes_its_own_slot_and_the_lowest_only_where_that_is_taken(place):
@@ -55,7 +49,7 @@ def test_a_slot_that_a_former_session_left_behind_is_freed_at_once(place):
 
     assert eventually(lambda: again.number) == 1, "it would take another's, where that one is away"
     looker = place.client()
-    eventually(lambda: len(hosting(looker)) == 1)
+    eventually(lambda: len(listed(looker, paths.HOSTS)) == 1)
 
 
 def test_with_one_in_a_new_session_no_second_is_taken_where_another_has_the_former(place):
@@ -69,7 +63,7 @@ def test_with_one_in_a_new_session_no_second_is_taken_where_another_has_the_form
     place.started(again)
 
     eventually(lambda: again.number == 3)
-    assert sorted(hosting(other)) == ["2", "3"]
+    assert listed(other, paths.HOSTS) == ["2", "3"]
 
 
 def test_a_connection_that_breaks_while_a_worker_looks_for_its_slot_costs_nothing(place, link, monkeypatch):
@@ -100,7 +94,7 @@ def test_a_worker_keeps_a_slot_through_a_new_session(place):
 
     link.cut()
     looker = place.client()
-    eventually(lambda: not hosting(looker), what="expired")
+    eventually(lambda: not listed(looker, paths.HOSTS), what="expired")
     link.heal()
 
     def holds_it_again():

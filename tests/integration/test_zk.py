@@ -1,7 +1,7 @@
 """The edge to ZooKeeper: whoever isn't answered hears it in one line, in time, and never as a no."""
 
 import time
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 
 import eventlet
 import pytest
@@ -9,9 +9,10 @@ from kazoo.exceptions import BadVersionError, ConnectionLoss, NodeExistsError, N
 
 from app.errors import Refused, Unreachable
 from app.zookeeper import client as zk
-from tests.conftest import SESSION_S, STEADY_SESSION_S, descriptors, eventually, nobody_listens
+from tests.conftest import SESSION_S, STEADY_SESSION_S, descriptors, eventually, nobody_listens, synced
 from tests.integration.conftest import cut
 from tests.integration.simulated import on_real_servers
+from tests.integration.test_link import Server
 
 DEADLINE_S = 1.0
 # What a busy machine may add to a deadline, and closing to that.
@@ -48,26 +49,9 @@ def test_a_port_where_nobody_listens_is_unreachable():
 
 
 def test_a_server_that_accepts_and_says_nothing_is_unreachable():
-    silent = eventlet.listen(("127.0.0.1", 0))
-    accepted = []
-
-    def accept():
-        while True:
-            accepted.append(silent.accept()[0])
-
-    thread = eventlet.spawn(accept)
-    client = None
-    try:
-        with pytest.raises(Unreachable, match="did not answer within 1 s"):
-            client = zk.connect(
-                f"127.0.0.1:{silent.getsockname()[1]}", session_timeout_s=SESSION_S, deadline_s=DEADLINE_S
-            )
-    finally:
-        thread.kill()
-        for sock in [silent, *accepted]:
-            sock.close()
-    assert client is None
-    assert accepted
+    with closing(Server()) as silent, pytest.raises(Unreachable, match="did not answer within 1 s"):
+        zk.connect(silent.host, session_timeout_s=SESSION_S, deadline_s=DEADLINE_S)
+    assert silent.connections
 
 
 @on_real_servers
@@ -95,8 +79,7 @@ def test_an_orderly_end_is_the_end_of_the_session_at_once(place, watching):
     zk.disconnect(client)
 
     def is_over():
-        zk.wait(watching.sync_async("/nodes"), zk.Deadline(20))
-        return zk.wait(watching.exists_async("/nodes/x"), zk.Deadline(20)) is None
+        return zk.wait(synced(watching).exists_async("/nodes/x"), zk.Deadline(20)) is None
 
     eventually(is_over, 20, "the end of a session that would last for 30 s")
 
@@ -141,8 +124,7 @@ def test_what_waited_for_a_session_that_has_expired_is_not_answered(place, link,
     with pytest.raises(zk.NO_REPLY):
         zk.wait(result, zk.Deadline(20))
     assert zk.wait_connected(client, zk.Deadline(20))
-    zk.wait(watching.sync_async("/nodes"), zk.Deadline(20))
-    assert not zk.wait(watching.exists_async("/nodes/never"), zk.Deadline(20))
+    assert not zk.wait(synced(watching).exists_async("/nodes/never"), zk.Deadline(20))
 
 
 def test_a_client_that_is_closed_is_not_answered_either(place):

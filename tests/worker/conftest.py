@@ -1,7 +1,6 @@
 """Five real worker processes on three real servers, whole again after every test."""
 
 import contextlib
-import hashlib
 import io
 import itertools
 import os
@@ -212,7 +211,3 @@ def as_file(picture, kind="TIFF"):
 def is_equalized(result, picture):
     """Whether a job's result is to the pixel what one process makes of the picture."""
     return np.array_equal(Image.open(io.BytesIO(result)), equalized(picture))
-
-
-def digest(data):
-    return hashlib.sha256(data).hexdigest()

@@ -18,12 +18,12 @@ import pytest
 from kazoo.exceptions import BadVersionError, ConnectionLoss, NodeExistsError, NoNodeError, NotEmptyError
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
+from app.consistency.engine.disk import sha256
 from app.web.objects import REGISTER
 from app.zookeeper import client as zk, paths
 from lab.workers import COMMAND
 from tests.client import PATIENCE_S
 from tests.conftest import until, visit
-from tests.worker.conftest import digest
 
 pytestmark = pytest.mark.whole
 
@@ -323,7 +323,7 @@ def test_a_forged_offer_reads_no_file_and_allocates_nothing(slow):
             offer, others = json.loads(client.get(path)[0]), "\n".join(other[1]).encode()
             for forged in (
                 {"input": "../../../../etc/passwd"},
-                {"input": f"uploads/{other[0]}.{digest(others)}"},
+                {"input": f"uploads/{other[0]}.{sha256(others)}"},
                 {"left": [10**9]},
                 {"left": [0, 0, 0]},
                 {"phase": "another"},
