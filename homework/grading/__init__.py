@@ -1,9 +1,9 @@
-"""What grades an answer: with a pencil's cases, on simulated servers, on real ones.
+"""What grades an answer: with a pencil's cases, on simulated servers, in a demo.
 
 pencil             plays the cases, in a process of their own, since an answer may never end
 answer_trial       the two other steps, on a copy of the tree with the answer in the place of ours
 collect            the answers of a class, each in a container of its own
-submissions what the names that learning platforms give say of them
+submissions        what the names that learning platforms give say of them
 
 For each assignment, beside its file in ``homework``; a week of another course has them beside its demo:
 eventual_cases     the cases, what is said of each, and where the answer counts

@@ -65,7 +65,7 @@ def _raised(file: Path, error: Exception) -> str:
     """Where, in the author's own lines."""
     own = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename) == file]
     where = f"{own[-1].name}, line {own[-1].lineno}".replace("<module>", file.name) if own else file.name
-    if isinstance(error, AttributeError) and error.obj is sys.modules["answer"]:
+    if isinstance(error, AttributeError) and getattr(error.obj, "__file__", None) == str(file):
         return f"{file.name} has no {error.name}: the assignment asks for it"
     if isinstance(error, EOFError):
         return f"{where} asks for input: a protocol's decision has its arguments alone"

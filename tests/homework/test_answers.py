@@ -164,9 +164,9 @@ def test_clients_share_no_memory_in_a_second_file_either(tmp_path):
 
 
 def test_a_missing_function_is_missed_in_the_students_own_file(tmp_path):
-    newer, publish = complaints("eventual", handed_in("def newer(held, offered): return held.zxid", tmp_path))
-    assert "'Copy' object has no attribute 'zxid'" in newer
-    assert publish == "eventual.py has no publish: the assignment asks for it"
+    file = handed_in("def newer(held, offered): return held.zxid", tmp_path)
+    assert "'Copy' object has no attribute 'zxid'" in first_complaint("eventual", file)
+    assert first_complaint("register", file) == "eventual.py has no Register: the assignment asks for it"
 
 
 @pytest.mark.whole
