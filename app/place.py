@@ -45,8 +45,8 @@ def command(name: str, options: str = "") -> str:
 
 
 def is_clone() -> bool:
-    """Whether it stands where it is changed; else it is installed, and no module of it can be typed."""
-    return (_TOP / "Makefile").is_file()
+    """Whether it is called where it is changed; else it is installed, and no module of it can be typed."""
+    return (_TOP / "Makefile").is_file() and "LAB_INSTALLED" not in os.environ
 
 
 def python() -> str:

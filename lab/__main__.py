@@ -48,6 +48,8 @@ ELSEWHERE = {
 
 
 def main(argv: Sequence[str]) -> int:
+    if Path(sys.argv[0]).stem == INSTALLED and Path.cwd() != TOP:
+        os.environ["LAB_INSTALLED"] = "1"  # also from a clone (`pip install -e .`): its Makefile isn't here
     if argv and argv[0] in ELSEWHERE:
         (module, *words), _ = ELSEWHERE[argv[0]]
         typed = {"PROGRAM": f"{_program()} {argv[0]}"}  # --help and refusals begin with it

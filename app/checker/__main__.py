@@ -23,9 +23,7 @@ _A_DAY_S = 86_400
 def main(argv: Sequence[str] | None = None) -> int:
     """The verdict: is every key linearizable? Then a line for each model. Returns a demo's status."""
     parser = Parser(prog=PROGRAM, description="Which models the registers of a history kept.")
-    parser.add_argument(
-        "history", metavar="HISTORY.jsonl", help="as demo_hard_quorum.py --history writes; - for stdin"
-    )
+    parser.add_argument("history", metavar="HISTORY.jsonl", help="what a demo's --history wrote; - for stdin")
     parser.add_argument(
         "--limit-s", type=float, default=10, metavar="S", help="for a search, and for all models (10)"
     )

@@ -36,7 +36,7 @@ from homework.grading.submissions import Submission, answers_among, submission_o
 from lab.console import Parser
 from lab.docker_engine import RUN_LABEL, connect, engine_errors, labels_of, remove, sweep
 from lab.ensemble import EnsembleError, UnavailableError
-from lab.weeks import files as tree_of
+from lab.weeks import TOP, files as tree_of
 
 IMAGE = "zk-app:latest"  # what a worker runs in has all that the simulation needs
 # A right answer takes 10 to 40 s of a core; the shortest witness, where there is one, up to 45 more.
@@ -239,7 +239,7 @@ def _need_image(engine: DockerClient) -> None:
         except ImageNotFound as error:
             # Such a terminal's builds go to minikube's engine, and no answer is graded there.
             back = "eval $(minikube docker-env -u); " if os.environ.get("MINIKUBE_ACTIVE_DOCKERD") else ""
-            raise UnavailableError(f"there is no image {IMAGE}: {back}docker build -t {IMAGE} .") from error
+            raise UnavailableError(f'no image {IMAGE}: {back}docker build -t {IMAGE} "{TOP}"') from error
 
 
 def _is_handed_in(name: str) -> bool:

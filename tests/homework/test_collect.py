@@ -128,7 +128,7 @@ def test_the_engine_is_sent_copies_as_it_may_see_no_folder_of_this_machine(tmp_p
 def test_the_image_is_to_be_built_on_the_engine_that_grades(monkeypatch):
     monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
     engine = MagicMock(**{"images.get.side_effect": ImageNotFound("none")})
-    with pytest.raises(UnavailableError, match=r": eval \$\(minikube docker-env -u\); docker build "):
+    with pytest.raises(UnavailableError, match=rf'eval ..minikube docker-env -u.; docker build .*"{ROOT}"'):
         collect._need_image(engine)
 
 

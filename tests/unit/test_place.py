@@ -10,7 +10,7 @@ from app import place
 from tests.commands import ROOT
 
 # What works in a clone alone.
-OF_A_CLONE = re.compile(r"\bmake [a-z-]+( [A-Z]+=|`|\"|$)|python3? -m |\.venv/|pip install -r req", re.M)
+OF_A_CLONE = re.compile(r"\bmake [a-z-]+( [A-Z]+=|`|\"|$)|python3? -m |\.py --|\.venv/| -r req", re.M)
 # They ask where they stand; or speak to an older Python, or of a pod.
 ASKING = {"app/place.py", "app/__init__.py", "app/demo/story.py"}
 # What they write or measure is a clone's.
@@ -40,7 +40,7 @@ def test_advice_fits_the_place(clone, system, typed, with_an_option, tmp_path, m
 
 
 def test_the_installed_command_is_named_as_it_was_typed(tmp_path, monkeypatch):
-    monkeypatch.setattr(place, "_TOP", tmp_path)
+    monkeypatch.setenv("LAB_INSTALLED", "1")  # from this clone, as by `pip install -e .`
     monkeypatch.setattr("sys.executable", str(tmp_path / "bin" / "python"))
     script = tmp_path / "bin" / place.INSTALLED
     script.parent.mkdir()
