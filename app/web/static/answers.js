@@ -21,7 +21,7 @@ export class Answers {
   }
 
   async order(what) {
-    await post("/lesson/ballot", { page, what }).catch((error) => say(found("votes-said"), error.message));
+    await post("/lesson/ballot", { page, what }).catch((error) => say("votes-said", error.message));
   }
 
   /** `asked`: the question stands, and nothing has been done yet; `told`: the reason is there. */
@@ -34,8 +34,8 @@ export class Answers {
       ...answers.map(([answer, unless], number) => {
         const taken = this.taken[step]?.number === number;
         const words = told ? (unless ? `${answer}. ${unless}` : `${answer} ✓`) : answer; // what one chose has the same frame
-        const one = h("button", { role: "radio", "aria-checked": `${taken}`, class: told && !unless ? "right" : "", disabled: !asked || looks }, h("b", {}, LETTERS[number]), ` ${words}`, h("i", { class: "bar" }));
-        one.addEventListener("click", () => {
+        const one = h("button", { role: "radio", "aria-checked": `${taken}`, class: told && !unless ? "right" : "", disabled: !asked || looks }, h("b", {}, LETTERS[number]), ` ${words}`, h("i", "bar"));
+        click(one, () => {
           this.taken[step] = { number, ask, answer, right: answers.find(([, wrong]) => !wrong)[0], why };
           sessionStorage.setItem(TAKEN, JSON.stringify(this.taken));
           for (const other of list.children) other.setAttribute("aria-checked", `${other === one}`);
@@ -52,7 +52,7 @@ export class Answers {
     const { round = 1, chosen = 0, counts, first = [], url } = this.ballot ?? {};
     const votes = found("votes");
     votes.hidden = !this.asked || (!chosen && !url && !first.length);
-    say(found("votes-said"), `${chosen} ${chosen === 1 ? "has" : "have"} chosen${round > 1 ? ", again" : ""}`);
+    say("votes-said", `${chosen} ${chosen === 1 ? "has" : "have"} chosen${round > 1 ? ", again" : ""}`);
     found("votes-show").hidden = looks || !chosen || !!counts;
     found("votes-again").hidden = looks || !counts;
     const code = found("votes-code");

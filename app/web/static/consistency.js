@@ -1,6 +1,6 @@
 // The copies of the configuration, and the ACK trail of an upload.
 
-import { badge, byLetter, found, h, ms, post, say, undone } from "./dom.js";
+import { badge, byLetter, found, h, ms, post, put, say, undone } from "./dom.js";
 
 let typed = false; // and not yet published: what a person has typed stays
 
@@ -17,9 +17,9 @@ export async function publish(size) {
   try {
     await post("/config", { chunk_size: size });
     typed = false;
-    say(found("config-said"), `published chunk_size ${size}`);
+    say("config-said", `published chunk_size ${size}`);
   } catch (error) {
-    say(found("config-said"), undone(error));
+    say("config-said", undone(error));
     return error;
   }
 }
@@ -30,14 +30,14 @@ export function showConfiguration({ pods, away, config }) {
   const input = found("chunk");
   if (!typed && document.activeElement !== input) input.value = config.chunk_size ?? "";
   const all = [...pods, ...away].sort((a, b) => byLetter(a.pod, b.pod));
-  found("copies").replaceChildren(...all.map((pod) => {
+  put("copies", ...all.map((pod) => {
     const has = pod.config_version != null && pod.config_version >= config.version;
     const gone = away.includes(pod);
     const still = `still has ${pod.chunk_size ? `chunk_size ${pod.chunk_size}` : "an older one"}`;
     const words = gone ? `${has ? "" : `still ${pod.chunk_size ?? "older"}, `}out of reach` : !has ? still : pod.lag_ms == null ? "has it" : `has it after ${pod.lag_ms} ms`;
-    return h("li", { class: `${has ? "" : "old"}${gone ? " away" : ""}`, title: `${pod.pod} ${still}` }, badge(pod.pod), h("span", { class: "heard" }, pod.pod), h("span", { class: "words" }, words));
+    return h("li", { class: `${has ? "" : "old"}${gone ? " away" : ""}`, title: `${pod.pod} ${still}` }, badge(pod.pod), h("span", "heard", pod.pod), h("span", "words", words));
   }));
-  say(found("config-now"), config.error ? `Not applied: ${config.error}` : `ZooKeeper has ${config.chunk_size}`);
+  say("config-now", config.error ? `Not applied: ${config.error}` : `ZooKeeper has ${config.chunk_size}`);
 }
 
 // -- the ACK trail: four lanes (the user, the primary, ZooKeeper, the backup), time runs down --
@@ -59,7 +59,7 @@ let shown = null; // the last trail
 export function showTrail(trail, leader) {
   shown = trail ?? shown;
   if (!shown) {
-    found("lanes").replaceChildren(h("p", { class: "quiet" }, "No upload yet (since this page opened, or this master took over)."));
+    put("lanes", h("p", "quiet", "No upload yet (since this page opened, or this master took over)."));
     return;
   }
   const t = shown;
@@ -67,14 +67,14 @@ export function showTrail(trail, leader) {
   const at = { ...t.ms, decided, answered: decided ?? t.ms.known };
   const former = leader && leader !== t.primary;
   const open = former ? "not seen" : decided != null ? "never came" : t.ms.known != null ? "by an earlier attempt" : "waiting";
-  const heads = h("li", { class: "heads" }, h("span", { class: "way" }, h("i", {}, "you"), badge(t.primary), h("i", {}, "ZK"), t.backup ? badge(t.backup) : h("i", {}, "–")));
+  const heads = h("li", "heads", h("span", "way", h("i", {}, "you"), badge(t.primary), h("i", {}, "ZK"), t.backup ? badge(t.backup) : h("i", {}, "–")));
   const steps = STEPS.map(([from, to, step, words]) => {
     const seen = ["copying", "acking"].includes(step) ? t.ms.acknowledged != null : at[step] != null;
     const store = step === "acking" ? t.store_ms?.acknowledged : step === "decided" ? t.store_ms?.decided : null;
     const when = [step !== "answered" && at[step] != null ? ms(at[step]) : "", store != null ? `ZooKeeper's clock: +${store} ms` : ""].filter(Boolean).join(" · ");
-    return h("li", { class: !seen && "open" }, h("span", { class: "way" }, h("b", { class: `${from < to ? "right" : "left"} lane${Math.min(from, to)}` })),
-      h("span", { class: "what" }, words(t)), h("span", { class: "when" }, when || (seen ? "" : open)));
+    return h("li", { class: !seen && "open" }, h("span", "way", h("b", `${from < to ? "right" : "left"} lane${Math.min(from, to)}`)),
+      h("span", "what", words(t)), h("span", "when", when || (seen ? "" : open)));
   });
-  found("lanes").replaceChildren(h("ol", { class: "steps" }, heads, ...steps));
-  say(found("trail-said"), former ? `of the former master, ${t.primary}` : "ACK trail, latest upload");
+  put("lanes", h("ol", "steps", heads, ...steps));
+  say("trail-said", former ? `of the former master, ${t.primary}` : "ACK trail, latest upload");
 }

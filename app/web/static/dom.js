@@ -2,14 +2,17 @@
 
 import { WORDS } from "./words.js";
 
-export const found = (id) => document.getElementById(id);
+/** An element, by its id or itself. */
+export const found = (id) => (id instanceof Node ? id : document.getElementById(id));
+
+export const put = (id, ...children) => found(id).replaceChildren(...children);
 
 export const click = (id, does) => found(id).addEventListener("click", does);
 
-/** An element: h("td", {class: "x", title: "..."}, "text", another). */
+/** An element: h("td", {class: "x", title: "..."}, "text", another). A class alone: h("td", "x"). */
 export function h(tag, attributes = {}, ...children) {
   const made = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) {
+  for (const [name, value] of Object.entries(typeof attributes === "string" ? { class: attributes } : attributes)) {
     if (value === true) made.setAttribute(name, "");
     else if (value !== false && value != null) made.setAttribute(name, value);
   }
@@ -19,7 +22,7 @@ export function h(tag, attributes = {}, ...children) {
 
 /** Set the text only if it is another one: a screen reader hears a change, and not every event. */
 export function say(where, text) {
-  if (where.textContent !== text) where.textContent = text;
+  if (found(where).textContent !== text) found(where).textContent = text;
 }
 
 const KNOWN = new RegExp(`\\b((?:${Object.keys(WORDS).join("|")})s?)\\b`, "i");

@@ -28,13 +28,13 @@ export class Faults {
 
   /** A card's own buttons: made once, so that none vanishes under a click. */
   controls(pod) {
-    const state = h("span", { class: "harm" });
+    const state = h("span", "harm");
     const buttons = Object.keys(TITLES).map((fault) => {
       const button = h("button", { class: `small ${fault}`, title: TITLES[fault], "aria-label": `${fault} ${pod}` }, fault);
-      button.addEventListener("click", () => this.order(pod, fault));
+      click(button, () => this.order(pod, fault));
       return button;
     });
-    return { element: h("p", { class: "faults" }, ...buttons, state), state, buttons };
+    return { element: h("p", "faults", ...buttons, state), state, buttons };
   }
 
   paint() {
@@ -57,9 +57,9 @@ export class Faults {
     const seconds = time || null;
     try {
       await post("/faults", { pod, fault, page, seconds });
-      say(found("fault-said"), `${from}${fault}${fault === "cut" ? "" : "ed"} ${pod}${seconds && fault !== "heal" ? ` for ${seconds} s` : ""}`); // true later, too
+      say("fault-said", `${from}${fault}${fault === "cut" ? "" : "ed"} ${pod}${seconds && fault !== "heal" ? ` for ${seconds} s` : ""}`); // true later, too
     } catch (error) {
-      say(found("fault-said"), `${from}${fault} ${pod}: ${undone(error)}`);
+      say("fault-said", `${from}${fault} ${pod}: ${undone(error)}`);
       return error;
     }
   }

@@ -2,7 +2,7 @@
 
 import { samplePicture, sampleText, share } from "./samples.js";
 import { Phase } from "./task_grid.js";
-import { ask, below, click, found, h, inDoubt, newKey, pause, say, why } from "./dom.js";
+import { ask, below, click, found, h, inDoubt, newKey, pause, put, say, why } from "./dom.js";
 
 const JOBS_KEPT = 10;
 const CELLS_KEPT = 4;
@@ -46,9 +46,9 @@ export class Job {
       zone.classList.toggle("over", is);
     };
     // Anywhere: a browser leaves the page for a file that is dropped on no element that takes it.
-    window.addEventListener("dragover", over(true));
-    window.addEventListener("dragleave", over(false));
-    window.addEventListener("drop", (event) => {
+    addEventListener("dragover", over(true));
+    addEventListener("dragleave", over(false));
+    addEventListener("drop", (event) => {
       over(false)(event);
       const file = event.dataTransfer?.files[0];
       if (file) this.offer(file);
@@ -110,7 +110,7 @@ export class Job {
     select.replaceChildren(...kinds.map((kind) => h("option", {}, kind)));
     select.value = kinds.includes(chosen) ? chosen : kinds[0];
     this.choose();
-    found("jobs").replaceChildren();
+    put("jobs");
     this.rows.clear();
     this.announce();
     this.paintSoon();
@@ -139,7 +139,7 @@ export class Job {
   announce() {
     const job = this.jobs.get(this.mine);
     if (!job || !hasEnded(job)) return;
-    say(found("ended"), `${job.name}: ${words(job, 0)}`);
+    say("ended", `${job.name}: ${words(job, 0)}`);
     this.mine = null;
   }
 
@@ -155,7 +155,7 @@ export class Job {
     this.chosen = chosen && (id === this.mine || id !== [...this.jobs.keys()].pop());
     if (id !== this.followed) {
       this.followed = id;
-      for (const part of ["phases", "pictures"]) found(part).replaceChildren();
+      for (const part of ["phases", "pictures"]) put(part);
       this.pictured = "";
     }
     this.paintSoon();
@@ -178,9 +178,9 @@ export class Job {
     found("followed").hidden = !job;
     found("nothing").hidden = !!job;
     if (!job) return;
-    say(found("job-name"), `${job.name} (${job.job})`);
+    say("job-name", `${job.name} (${job.job})`);
     found("job-state").className = job.state;
-    say(found("job-state"), words(job, this.done(job), job.turn - this.begun));
+    say("job-state", words(job, this.done(job), job.turn - this.begun));
     this.paintPhases(job);
     found("result").hidden = !job.download;
     if (job.download) found("result").firstChild.href = below(job.download);
@@ -197,7 +197,7 @@ export class Job {
     const alive = (pod) => this.pods.isLive(pod);
     const known = job.phases.map((name) => phases.get(name)).filter(Boolean);
     const shown = found("phases").children;
-    if (known.some(({ element }, at) => element !== shown[at])) found("phases").replaceChildren(...known.map(({ element }) => element));
+    if (known.some(({ element }, at) => element !== shown[at])) put("phases", ...known.map(({ element }) => element));
     for (const phase of known) phase.paint(alive, job.state === "done");
     const bar = found("progress");
     const part = job.tasks_total ? this.done(job) / job.tasks_total : 0;
@@ -236,7 +236,7 @@ export class Job {
     }
     if (this.pictured !== state) return;
     if (!figures.length && job.download && /\.(json|txt)$/.test(job.download)) figures.push(await beginning(job));
-    if (this.pictured === state) found("pictures").replaceChildren(...figures);
+    if (this.pictured === state) put("pictures", ...figures);
   }
 
   // -- the last jobs --
@@ -258,15 +258,15 @@ export class Job {
   }
 
   row(job) {
-    const show = h("button", { class: "link" }, job.name);
-    show.addEventListener("click", () => this.follow(job.id, true));
+    const show = h("button", "link", job.name);
+    click(show, () => this.follow(job.id, true));
     return h("tr", {}, h("td", {}, show), h("td", {}, job.job), h("td"), h("td"), h("td"));
   }
 }
 
 function report(words, refused = false) {
   found("said").classList.toggle("refused", refused);
-  say(found("said"), words);
+  say("said", words);
 }
 
 function tell(row, job) {
@@ -297,7 +297,7 @@ async function beginning(job) {
     reader.cancel();
     const text = new TextDecoder().decode(value ?? new Uint8Array());
     const shown = text.length > HEAD_LETTERS ? `${text.slice(0, HEAD_LETTERS)}…` : text;
-    return h("figure", { class: "text" }, h("pre", { tabindex: "0", "aria-label": "the beginning of the result" }, shown), h("figcaption", {}, "after"));
+    return h("figure", "text", h("pre", { tabindex: "0", "aria-label": "the beginning of the result" }, shown), h("figcaption", {}, "after"));
   } catch {
     return ""; // the master has gone meanwhile: the link is there
   }

@@ -2,7 +2,7 @@
 
 import { Answers } from "./answers.js";
 import { publish } from "./consistency.js";
-import { ask, click, explained, found, h, page, pause as rest, post, say, until as met } from "./dom.js";
+import { ask, click, explained, found, h, page, pause as rest, post, put, say, until as met } from "./dom.js";
 import { holders } from "./quorum.js";
 
 const AT = "lesson step";
@@ -114,16 +114,16 @@ export class Lesson {
   show() {
     const { title, ask, do: clicks, see, why, panel } = this.steps[this.at];
     const left = clicks.length - this.done;
-    say(found("lesson-title"), `${this.at + 1} of ${this.steps.length}: ${title}`);
+    say("lesson-title", `${this.at + 1} of ${this.steps.length}: ${title}`);
     say(button, this.looks ? "Take the lesson over" : clicks[this.done] ?? (left ? "Again" : "Why?"));
     const last = left > 0 ? 1 : 2 - left; // and the one before it
     const words = [line("Predict: ", ask), line("See: ", see), line("Why: ", why)].slice(Math.max(0, last - 2), last);
     if (this.looks) words.unshift(line("", "Another page runs the lesson, and you look on."));
-    found("lesson-words").replaceChildren(...(this.trouble ? [line("Not seen: ", `${this.trouble}. Do this step again.`)] : words));
+    put("lesson-words", ...(this.trouble ? [line("Not seen: ", `${this.trouble}. Do this step again.`)] : words));
     this.answers.show(this.steps[this.at], this.at, { asked: !this.done && !this.trouble, told: left < 0, looks: this.looks });
     const taken = left < 0 && this.at === this.steps.length - 1 ? this.answers.sheet() : [];
     found("taken").hidden = !taken.length;
-    found("taken").replaceChildren(...taken);
+    put("taken", ...taken);
     found("lesson-back").disabled = this.looks || this.at === 0;
     next.disabled = this.looks || this.at === this.steps.length - 1;
     const over = left < 0 && !next.disabled;
@@ -228,7 +228,7 @@ async function whole(on, check = stay) {
 }
 
 async function upload() {
-  say(found("said"), ""); // an earlier one's
+  say("said", ""); // an earlier one's
   found("sample-picture").click();
   await until(() => found("said").textContent.includes("stored on"));
 }
@@ -344,7 +344,7 @@ const CLICKS = {
   /** A demo of another week, as the lesson has it. */
   async play() {
     const { text } = await post("/lesson/play", { page }, { signal: AbortSignal.timeout(PLAY_MS) });
-    say(found("played"), text);
+    say("played", text);
   },
 
   async ride(on, clients) {

@@ -11,7 +11,7 @@ export class Logs {
     this.held = []; // what has come while paused
     this.paused = false;
     const show = found("show-logs");
-    show.addEventListener("click", () => {
+    click(show, () => {
       const shown = show.getAttribute("aria-expanded") !== "true";
       show.setAttribute("aria-expanded", shown);
       say(show, shown ? "Hide logs" : "Show logs");
@@ -24,7 +24,7 @@ export class Logs {
   pause(paused) {
     this.paused = paused;
     found("pause").setAttribute("aria-pressed", paused);
-    say(found("pause"), paused ? "Go on" : "Pause");
+    say("pause", paused ? "Go on" : "Pause");
     if (!paused) for (const [list, lines] of this.held.splice(0)) write(list, lines);
     this.tellHeld();
   }
@@ -42,14 +42,14 @@ export class Logs {
 
   tellHeld() {
     const lines = this.held.flatMap(([, lines]) => lines).length;
-    say(found("held"), this.paused ? `paused; ${lines} line${lines === 1 ? "" : "s"} waiting` : "");
+    say("held", this.paused ? `paused; ${lines} line${lines === 1 ? "" : "s"} waiting` : "");
   }
 
   pane(pod) {
     let pane = this.panes.get(pod);
     if (!pane) {
       const list = h("div", { tabindex: "0", role: "log", "aria-live": "off", "aria-label": `log of ${pod}` });
-      pane = { list, last: 0, element: h("section", { class: "pane" }, h("h3", {}, badge(pod), h("span", {}, pod)), list) };
+      pane = { list, last: 0, element: h("section", "pane", h("h3", {}, badge(pod), h("span", {}, pod)), list) };
       this.panes.set(pod, pane);
       place("panes", this.panes, pod);
       for (const old of [...this.panes.keys()].slice(0, -10)) {

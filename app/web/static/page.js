@@ -28,10 +28,10 @@ function connected(words) {
   document.body.classList.remove("lost");
   const away = lostAt ? ` (after ${((Date.now() - lostAt) / 1000).toFixed(1)} s)` : "";
   lostAt = null;
-  say(found("connection"), words + away);
+  say("connection", words + away);
   job.pictured = ""; // its pictures may have been lost on the way
   clearTimeout(fading);
-  fading = setTimeout(() => lostAt ?? say(found("connection"), here()), NEWS_MS); // then it is no news
+  fading = setTimeout(() => lostAt ?? say("connection", here()), NEWS_MS); // then it is no news
 }
 
 function showPods(news) {
@@ -87,7 +87,7 @@ const stream = new Stream({
     document.body.classList.add("lost");
     if (!lostAt) [lostAt, strip.lost] = [Date.now(), strip.now];
     pods.silent(master);
-    say(found("connection"), `Lost ${master ? `the master, ${master}` : "the connection"}; looking for the new master${why ? `: ${why}` : " …"}`);
+    say("connection", `Lost ${master ? `the master, ${master}` : "the connection"}; looking for the new master${why ? `: ${why}` : " …"}`);
   },
 });
 const logs = new Logs((shown) => stream.show(shown));
@@ -107,7 +107,7 @@ const panels = document.querySelectorAll("#bench > section");
 const fill = (panel) => panels.forEach((one) => one.classList.toggle("whole", one === panel && !one.classList.contains("whole")));
 for (const panel of panels) {
   panel.append(h("button", { class: "link fill", "aria-label": "fill the screen, or go back" }, "⤢"));
-  panel.addEventListener("click", ({ target }) => {
+  click(panel, ({ target }) => {
     const own = target.closest("a, button, dfn, form, input, select, label, pre, #strip-lanes");
     if ((!own || own.classList.contains("fill")) && getSelection().isCollapsed) fill(panel);
   });

@@ -1,6 +1,6 @@
 // The cards: each pod, its role and its work. A pod that has gone stays, grey, until another takes its place.
 
-import { badge, byLetter, clock, explained, found, h, lookOf, place, say } from "./dom.js";
+import { badge, byLetter, clock, explained, found, h, lookOf, place, put, say } from "./dom.js";
 
 const SIGNS = { master: "★ master", backup: "◆ backup", worker: "worker" };
 
@@ -23,7 +23,7 @@ export class Pods {
       this.cards.delete(name);
     }
     const leads = epoch.primary ? `Epoch ${epoch.number}: ${epoch.primary} leads${epoch.backup ? "" : ", without a backup"}` : "No pod leads";
-    if (found("leader").textContent !== leads) found("leader").replaceChildren(...explained(leads));
+    if (found("leader").textContent !== leads) put("leader", ...explained(leads));
   }
 
   who(role) {
@@ -42,9 +42,9 @@ export class Pods {
         fields[label] = h("dd");
         return h("div", {}, h("dt", {}, label), fields[label]);
       };
-      const role = h("p", { class: "role" });
-      const trouble = h("p", { class: "trouble" });
-      const element = h("li", { class: "card" }, h("div", { class: "who" }, badge(name), h("h3", {}, name), role),
+      const role = h("p", "role");
+      const trouble = h("p", "trouble");
+      const element = h("li", "card", h("div", "who", badge(name), h("h3", {}, name), role),
         h("dl", {}, ...["hosts", "chunk_size", "doing"].map(row)), trouble);
       card = { element, fields, role, trouble, gone: false };
       this.cards.set(name, card);

@@ -1,6 +1,6 @@
 // The replicas of an object; in a classroom two of them, by the full protocol and the short one, with a dial.
 
-import { badge, explained, found, h, inDoubt, ms, page, pause, post, say, undone, why } from "./dom.js";
+import { badge, explained, found, h, inDoubt, ms, page, pause, post, put, say, undone, why } from "./dom.js";
 
 const N = 5;
 const MOST_CLIENTS = 8;
@@ -31,13 +31,13 @@ export function wireQuorum() {
 
 /** What is answered; nothing where it wasn't done, which is said at `where`, if anywhere. */
 const order = (path, body, where = "quorum-said") => post(path, body).catch((error) => {
-  if (where) say(found(where), undone(error));
+  if (where) say(where, undone(error));
   if (bench) showChosen(bench);
 });
 
 /** Other values of W and R: a new round, with nothing written yet. */
 export function dial(w, r, where) {
-  for (const said of ["quorum-said", "notes-said"]) say(found(said), "");
+  for (const said of ["quorum-said", "notes-said"]) say(said, "");
   return order("/bench/dial", { w, r }, where);
 }
 
@@ -68,7 +68,7 @@ export async function ask(op, value, more) {
 export const holders = (protocol, value) => bench[protocol].filter((one) => one?.text?.startsWith(`${value}-`)).length;
 
 async function perform(op, body) {
-  say(found("quorum-said"), op === "write" ? "writing …" : "reading …");
+  say("quorum-said", op === "write" ? "writing …" : "reading …");
   let told;
   try {
     told = await post(`/${bench ? "bench" : "quorum"}/${op}`, bench ? { ...body, page } : body);
@@ -79,8 +79,8 @@ async function perform(op, body) {
   lit = Object.fromEntries(Object.entries(both).map(([row, one]) => [row, marks(one, row)]));
   litUntil = Math.max(both.full.counter ?? Infinity, newestOf(bench?.full ?? []));
   paint();
-  say(found("quorum-said"), told.full ? `full: ${short(told.full)}` : sentence(told));
-  if (told.notes) say(found("notes-said"), `short: ${short(told.notes)}`);
+  say("quorum-said", told.full ? `full: ${short(told.full)}` : sentence(told));
+  if (told.notes) say("notes-said", `short: ${short(told.notes)}`);
   return both;
 }
 
@@ -127,13 +127,13 @@ export function showBench(news) {
     const { w, r } = bench;
     const common = w + r - N;
     found("overlap").className = common > 0 ? "" : "weak";
-    const dots = Array.from({ length: N }, (_, at) => h("i", { class: `${at < w ? "w" : ""} ${at >= N - r ? "r" : ""}` }));
-    found("overlap").replaceChildren("e.g.", h("span", { class: "dots", "aria-hidden": "true" }, ...dots),
+    const dots = Array.from({ length: N }, (_, at) => h("i", `${at < w ? "w" : ""} ${at >= N - r ? "r" : ""}`));
+    put("overlap", "e.g.", h("span", { class: "dots", "aria-hidden": "true" }, ...dots),
       common > 0 ? `R+W=${w + r} > 5: any read overlaps any write` : `R+W=${w + r} ≤ 5: stale reads, mostly after a fault`);
     for (const row of Object.keys(ROWS)) verdict(row, ...bench.verdicts[row]);
     for (const [what, [outcome, sentence]] of Object.entries(bench.promises)) {
       found(`${what}-verdict`).className = `verdict ${outcome}`;
-      found(`${what}-verdict`).replaceChildren(h("span", { class: "said" }, sentence));
+      put(`${what}-verdict`, h("span", "said", sentence));
     }
   }
   paint();
@@ -159,10 +159,10 @@ const newestOf = (replicas) => Math.max(0, ...replicas.map((one) => one?.counter
 function paint() {
   if (bench) {
     if (newestOf(bench.full) > litUntil) lit = {};
-    say(found("object-name"), "five replicas; “new-2” is the 2nd write");
+    say("object-name", "five replicas; “new-2” is the 2nd write");
     for (const [row, list] of Object.entries(ROWS)) boxes(list, { hosts: bench.hosts, replicas: bench[row] }, touched(row, `classroom_${bench.round}_${row}`));
   } else if (last) {
-    say(found("object-name"), last.id ? `${named(last.id)}${last.gone ? ": gone with its job; its last state" : ""}` : "no object yet: write one");
+    say("object-name", last.id ? `${named(last.id)}${last.gone ? ": gone with its job; its last state" : ""}` : "no object yet: write one");
     boxes("replicas", last, !last.gone && touched("full", last.id));
   }
 }
@@ -174,7 +174,7 @@ const named = (id) => (id.endsWith("_matrix") ? `the matrix of job ${id.slice(0,
 
 function boxes(list, { hosts, replicas }, classes) {
   const newest = list === ROWS.notes ? 0 : newestOf(replicas);
-  found(list).replaceChildren(...replicas.map((replica, at) => box(hosts[at], replica, at + 1, newest, (classes && classes.get(at + 1)) || "")));
+  put(list, ...replicas.map((replica, at) => box(hosts[at], replica, at + 1, newest, (classes && classes.get(at + 1)) || "")));
 }
 
 function box(host, replica, number, newest, touched) {
@@ -184,6 +184,6 @@ function box(host, replica, number, newest, touched) {
   const held = !replica || replica.counter === 0 ? "unwritten" : replica.error ?? (replica.text || (replica.size ? `${replica.size} bytes` : "empty"));
   const state = !host ? "out of reach" : apart ? "path cut" : DID[touched.split(" ").pop()] ?? (old ? "behind" : touched && replica?.counter ? "has it, too" : "");
   return h("li", { class: `replica${host && !apart ? "" : " offline"}${old ? " behind" : ""}${touched}`, title: `replica ${number}${host ? `, hosted by ${host}` : ": no host"}${replica?.digest ? `, ${replica.digest}` : ""}` },
-    h("p", { class: "host" }, `${number} `, ...(host ? [badge(host), h("span", { class: "heard" }, host)] : ["–"]), version),
-    h("p", { class: "value" }, held), h("p", { class: "state" }, state));
+    h("p", "host", `${number} `, ...(host ? [badge(host), h("span", "heard", host)] : ["–"]), version),
+    h("p", "value", held), h("p", "state", state));
 }

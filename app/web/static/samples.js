@@ -1,6 +1,6 @@
 // Something to send where no file is at hand, made here; and a chunk_size that gives every pod its tasks.
 
-import { found, post, say, until, why } from "./dom.js";
+import { post, say, until, why } from "./dom.js";
 
 const TASKS = 50; // ten for each of five pods: seen as colours, and over in seconds
 const WIDTH = 1500;
@@ -43,10 +43,10 @@ export async function share(file, kind, master) {
   const size = Math.max(1, Math.ceil(rows / TASKS));
   try {
     const { config_version: version } = await post("/config", { chunk_size: size });
-    say(found("config-said"), `published chunk_size ${size}, to suit ${file.name}`);
+    say("config-said", `published chunk_size ${size}, to suit ${file.name}`);
     await until(() => master()?.config_version >= version);
   } catch (error) {
-    say(found("config-said"), `chunk_size may stay as it is: ${why(error)}`);
+    say("config-said", `chunk_size may stay as it is: ${why(error)}`);
   }
 }
 

@@ -14,7 +14,7 @@ export class Strip {
     this.chosen = null;
     const strip = found("strip-lanes");
     const legend = found("strip-said").textContent;
-    strip.addEventListener("pointerleave", () => say(found("strip-said"), legend));
+    strip.addEventListener("pointerleave", () => say("strip-said", legend));
     strip.addEventListener("pointerover", ({ target }) => this.tell([...this.marks.values()].find((mark) => mark.element === target)));
     strip.addEventListener("keydown", (event) => {
       const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
@@ -66,7 +66,7 @@ export class Strip {
     if (!this.lanes.has(pod)) {
       this.lanes.set(pod, h("div", {}));
       const all = [...this.lanes.keys()].sort((a, b) => !a - !b || byLetter(a, b));
-      found("strip-lanes").insertBefore(h("div", { class: "lane" }, pod ? badge(pod) : h("b"), this.lanes.get(pod)), this.lanes.get(all[all.indexOf(pod) + 1])?.parentNode ?? null);
+      found("strip-lanes").insertBefore(h("div", "lane", pod ? badge(pod) : h("b"), this.lanes.get(pod)), this.lanes.get(all[all.indexOf(pod) + 1])?.parentNode ?? null);
     }
     return this.lanes.get(pod);
   }
@@ -89,6 +89,6 @@ export class Strip {
     this.chosen?.element.classList.remove("chosen");
     this.chosen = mark;
     mark.element.classList.add("chosen");
-    say(found("strip-said"), `${clock(mark.event.at)}  ${mark.event.words}`);
+    say("strip-said", `${clock(mark.event.at)}  ${mark.event.words}`);
   }
 }

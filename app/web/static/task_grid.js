@@ -24,9 +24,9 @@ export class Phase {
     this.cells = Array.from({ length: Math.ceil(total / this.group) }, () => h("i"));
     const size = total <= FEW ? "few" : total <= 200 ? "many" : "most";
     this.grid = h("div", { class: `cells ${size}`, role: "img" }, ...this.cells);
-    this.count = h("span", { class: "count quiet" });
-    this.legend = h("p", { class: "quiet" });
-    this.element = h("div", { class: "phase" }, h("h4", {}, name), this.count, this.legend, this.grid);
+    this.count = h("span", "count quiet");
+    this.legend = h("p", "quiet");
+    this.element = h("div", "phase", h("h4", {}, name), this.count, this.legend, this.grid);
     this.cells.forEach((_, index) => this.dirty.add(index));
   }
 
