@@ -214,10 +214,11 @@ class UploadDisk(Disk):
         self.drop(job_id)
 
     def share(self, job_id: str) -> None:
-        """Its job goes on. If the shared copy is lost, its master may have no other: put ours there."""
+        """Its job goes on. If the shared copy is lost or damaged, its master may have no other: use ours."""
         for blob in self._blobs.glob(f"{paths.checked(job_id)}.*"):
-            if not _has(shared := self._shared.uploads / blob.name, blob.stat().st_size):
-                volume.copy(blob, shared)
+            shared, described = self._shared.uploads / blob.name, (blob.stat().st_size, blob.suffix[1:])
+            if not volume.is_whole(shared, *described):
+                volume.copy(blob, shared, described)
 
     def drop_abandoned(self) -> None:
         """Remove bytes that have had no manifest for long: their primary died before it published any."""

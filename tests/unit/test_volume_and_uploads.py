@@ -188,3 +188,15 @@ def test_what_waits_for_its_jobs_end_takes_room_too():
     kept[0] = 0
     with admission.taking(100):
         pass
+
+
+def test_who_has_an_upload_mends_a_shared_copy_of_the_right_size_and_spreads_no_damage(disk, shared):
+    own, there, other = received(disk), shared.upload(JOB, SHA256), DATA[::-1]
+    there.write_bytes(other)
+    disk.share(JOB)
+    assert there.read_bytes() == DATA
+    there.unlink()
+    own.write_bytes(other)
+    with pytest.raises(Damaged):
+        disk.share(JOB)
+    assert not there.exists()
