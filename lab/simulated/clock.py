@@ -13,7 +13,8 @@ import sys
 import tempfile
 import time
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import eventlet
@@ -201,6 +202,15 @@ class acting:  # noqa: N801 (read as a function; a generator would take a tenth 
 
     def __exit__(self, *_: object) -> None:
         self._hub.acting = self._before
+
+
+@contextmanager
+def judging() -> Iterator[None]:
+    """An error of a judge ends the run: the hub would pass over it, and nothing be judged."""
+    try:
+        yield
+    except Exception as error:
+        raise AssertionError(f"a judge broke off: {error!r}") from error
 
 
 def _set_clocks(hub: Hub, beginning_s: float) -> None:

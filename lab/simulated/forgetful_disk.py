@@ -109,6 +109,7 @@ class ForgetfulDisk:
         self.is_full = False
         self.is_failing = False  # each second fsync fails, and each second read has another byte
         self.delay_s = 0.0  # so much longer each fsync takes
+        self.troubled_s = -1.0  # until when a call has felt any of these
         self.unsure: set[str] = set()  # names, removed while it was failing: a power cut may bring them back
         # Ever certain to be here, in any folder, and on a disk that was replaced: files' bytes by name.
         self.had: dict[str, bytes] = {}
@@ -117,8 +118,14 @@ class ForgetfulDisk:
         """What was not synced is gone or torn. The processes must have ended."""
         self.root.forget(self.choose)
 
+    def trouble(self) -> None:
+        """A call goes wrong, or takes longer."""
+        self.troubled_s = max(self.troubled_s, time.monotonic() + self.delay_s)
+
     def fails(self) -> bool:
         """This time."""
+        if self.is_failing:
+            self.trouble()
         return self.is_failing and self.choose.random() < 0.5
 
     def replace(self) -> None:
@@ -194,6 +201,7 @@ class ProcessFiles:
         """At the end: nothing here seeks. A part, now and then."""
         file = self._file(handle)
         if self._disk.is_full:
+            self._disk.trouble()
             raise OSError(errno.ENOSPC, "No space left on device")
         part = len(data) if self._disk.choose.random() < 0.9 else (len(data) + 1) // 2
         file.data += bytes(data[:part])
@@ -203,6 +211,8 @@ class ProcessFiles:
     def fsync(self, handle: int, /) -> None:
         """Others run before it has happened, and before its caller knows."""
         path, node = self._open[handle]
+        if self._disk.delay_s:
+            self._disk.trouble()
         eventlet.sleep(self._disk.delay_s + self._disk.choose.uniform(*_SYNC_S))
         self._go_on()
         if self._disk.fails():

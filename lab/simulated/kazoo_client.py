@@ -197,6 +197,7 @@ class Client(KazooClient):  # type: ignore[misc]  # kazoo has no annotations
     ) -> None:
         super().__init__(f"simulated:1{chroot}", timeout=timeout, handler=_Handler())
         self.state_listeners = Ordered()
+        self.line, self.connected_s = line, 0.0  # when its last connection began
         self._connection = _Connections(self, servers or ensemble.servers, line)
 
     def _reset_watchers(self) -> None:
@@ -256,7 +257,7 @@ class _Connections(ConnectionHandler):  # type: ignore[misc]  # kazoo has no ann
             after(self.choose.uniform(pause_s / 2, pause_s), self.go_on)
 
     def connected(self) -> None:
-        self._rounds = 0
+        self._rounds, self.client.connected_s = 0, now_s()
 
 
 def connected(client: Client, deadline_s: float = 60.0) -> Client:

@@ -16,7 +16,7 @@ from typing import Any
 from kazoo.exceptions import SessionExpiredError, SessionMovedError, ZookeeperError
 
 from lab.simulated import tree
-from lab.simulated.clock import after, now_s
+from lab.simulated.clock import after, judging, now_s
 from lab.simulated.network import Latency
 from lab.simulated.zookeeper_server import PendingRequest, SimulatedServer
 
@@ -99,11 +99,9 @@ class SimulatedEnsemble:
         tree.apply(self.nodes, changes)
         entry = LogEntry(self.zxid, changes, waiting, answer, ended, session)
         self.log.append(entry)
-        for listener in self.listeners:
-            try:
+        with judging():
+            for listener in self.listeners:
                 listener(entry)
-            except Exception as error:  # a judge's: the hub would pass over it, and nothing be judged
-                raise AssertionError(f"a listener broke off: {error!r}") from error
         for server in self.servers:
             server.follow()
 

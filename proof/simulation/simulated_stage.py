@@ -1,6 +1,12 @@
-"""What every world stands on: an ensemble, lines to it, sessions, and faults to both, all of one seed."""
+"""What every world stands on: an ensemble, lines to it, sessions, and faults to both, all of one seed.
+
+To refuse everything is safe, so each world also asks whether a refusal was needed. It knows what no client
+can: whose way was whole. There a message takes ``slowest_s`` at most, and a protocol owes its answer within
+as many exchanges as its code makes (partial synchrony: Dwork, Lynch & Stockmeyer, JACM 1988).
+"""
 
 import random
+import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -10,11 +16,11 @@ from typing import Any, Literal
 import eventlet
 
 from app.checker.history import Recorder
-from app.checker.verdict import Verdict, worst
+from app.checker.verdict import Verdict, violated, worst
 from app.consistency.engine.fencing import Epoch
-from app.demo.faults import HEALED_BY, TO_SERVERS, Fault, FaultOrder, Powers, another, orders
+from app.demo.faults import DELAY_S, HEALED_BY, TO_SERVERS, Fault, FaultOrder, Powers, another, orders
 from app.demo.nemesis import Moments
-from app.zookeeper import paths
+from app.zookeeper import client as zk, paths
 from lab.simulated import clock
 from lab.simulated.kazoo_client import Client, connected
 from lab.simulated.network import Latency, SimulatedLink
@@ -59,6 +65,11 @@ class Played:
 # Seconds that a session lasts without a word: the demos' two, or longer.
 _SESSIONS_S = (2.0, 4.0, 10.0)
 _SERVERS = (3, 3, 3, 5)
+# An exchange: to a server, on to the leader, and back; at each end it may wait for one that is slower.
+_MESSAGES = 6
+# Exchanges until a member knows of a change: its look at the election has four, and one may be under way.
+LOOK = 8
+_A_TICK_S = 0.001
 
 
 class SimulatedStage:
@@ -75,7 +86,9 @@ class SimulatedStage:
         own = self.chance("stage")
         self.session_s: float = own.choice(_SESSIONS_S)
         self.slowest_s = slowest_s = own.choice((0.005, 0.05, 0.3))  # on a way that is whole
+        self.exchange_s = _MESSAGES * slowest_s  # the longest, of who is quick
         self.servers_harmed = False  # whether a nemesis may harm them
+        self._needless: list[Verdict] = []
         self._latency = Latency(spike_s=(0.002, slowest_s), rarely=own.choice((0.0, 0.02, 0.1)))
         self.ensemble = SimulatedEnsemble(own.choice(_SERVERS), self.chance("servers"), self._latency)
         self._network = self.chance("network")
@@ -106,9 +119,33 @@ class SimulatedStage:
         self.recorder.fault(op, victim)
         self.faults[op] += 1
 
+    def is_quick(self, client: Any, since_s: float) -> bool:
+        """Whether ever since it was connected, and no exchange of it took longer than ``exchange_s``."""
+        cleared_s = client.line.whole_since_s + DELAY_S[1] + self.slowest_s  # what was slowed has arrived
+        return client.connected and not self.servers_harmed and max(cleared_s, client.connected_s) < since_s
+
+    def has_passed(self, patience_s: float, since_s: float) -> bool:
+        return self.hub.now_s - since_s > patience_s - _A_TICK_S
+
+    def moment_s(self, milliseconds: int) -> float:
+        """When in the run a znode's time was."""
+        return self.hub.now_s - (time.time() - milliseconds / 1000)
+
+    def has_a_backup(self, client: Any, since_s: float) -> bool:
+        """Whether ever since it has led with one backup, which still has its seat, and has known that."""
+        nodes, epoch, told_s = self.ensemble.nodes, self.epoch, since_s - LOOK * self.exchange_s
+        seat, backup = (nodes.get(paths.seat(one)) for one in (epoch.primary_seat, epoch.backup_seat))
+        if seat is None or backup is None or seat.owner != zk.session_id(client):
+            return False
+        return self.moment_s(nodes[paths.EPOCH].mtime_ms) < told_s and self.is_quick(client, told_s)
+
+    def needless(self, refusal: object, since_s: float, but: str) -> None:
+        """What was asked for then could have been done."""
+        self._needless.append(violated(f"{refusal}; but from {since_s:.3f} to {self.hub.now_s:.3f} s {but}"))
+
     def played(self, verdicts: Iterable[tuple[str, Verdict]], clients: int) -> Played:
         """What came of it, by the first of the worst ``verdicts``, each of which has its judge."""
-        said = list(verdicts)
+        said = [*verdicts, *(("refuses only what it can't do", one) for one in self._needless)]
         verdict = worst(one for _, one in said)
         judge = next(judge for judge, one in said if one is verdict)
         history = self.recorder.history()

@@ -254,6 +254,7 @@ class PublisherPod:
         value = next(self._cast.values)
         changes = self._cast.asked.changes
         changes[key, value] = "unknown"
+        began_s, before = clock.now_s(), len(self._cast.log.stored)
 
         def published() -> tuple[int, str]:
             made = publish(client, {key: value}, timeout_s=self._cast.patience_s)
@@ -264,9 +265,22 @@ class PublisherPod:
             recorded_write(self._cast.stage.recorder, self.name, key, value, published)
         except (Refused, Malformed) as error:
             changes[key, value] = "refused"
+            if but := self._could_have(client, error, began_s, len(self._cast.log.stored) - before):
+                self._cast.stage.needless(error, began_s, but)
             if isinstance(error, Malformed) and key != "chunk_size":
                 self._publish(client, "chunk_size")  # that repairs what a rogue has left
             raise
+
+    def _could_have(self, client: Any, refusal: LessonError, began_s: float, others: int) -> str | None:
+        """Why it need not have been refused; ``others``: the writes that it may have lost a race to."""
+        cast = self._cast
+        if isinstance(refusal, Malformed):
+            return None if cast.asked.rogue else "the store held nothing invalid"
+        if not cast.stage.has_passed(cast.patience_s, began_s):
+            return f"only a part of its {cast.patience_s:g} s passed"
+        # A try is a read and a write. One more is lost where its server lagged.
+        in_time = 2 * (others + 2) * cast.stage.exchange_s < cast.patience_s
+        return "it was answered all the time" if in_time and cast.stage.is_quick(client, began_s) else None
 
 
 def lose_replies(cast: Cast, publishers: Sequence[PublisherPod]) -> None:

@@ -15,10 +15,10 @@ from kazoo.exceptions import NodeExistsError
 from app.cluster.member import Member
 from app.consistency.engine.disk import Disk, sha256
 from app.consistency.engine.transactions import job_id_for
-from app.consistency.primary_backup import Primary
+from app.consistency.primary_backup import DiskRefused, Primary
 from app.demo.faults import log_uniform, moment_of
 from app.demo.recording import NOT_A_RESULT, recorded_read, recorded_write
-from app.errors import Aborted, IdConflict, InDoubt, NoBackup, Refused
+from app.errors import Aborted, Fenced, IdConflict, InDoubt, NoBackup, Refused
 from app.zookeeper import client as zk, paths
 from lab.simulated.clock import SimulatedProcess, acting, after
 from lab.simulated.forgetful_disk import ForgetfulDisk, ProcessFiles
@@ -47,7 +47,7 @@ class Life(OnALine):
         self.line = stage.line(self.process)
         self.member: Member | None = None  # until it has a session
         self.client = Client(stage.ensemble, self.line, timeout=stage.session_s)
-        self._files = ProcessFiles(disk)
+        self.disk, self._files = disk, ProcessFiles(disk)
         self._late_s = log_uniform(_LATE_S, disk.choose)
         self.process.run(self._run, name, ack_timeout_s, on_step)
 
@@ -308,7 +308,7 @@ class User:
         try:
             self._travel()
             attempt.arrived_s = time.monotonic()
-            life.ask(self._plot.patience_s, primary.submit, job_id_for(key), value.encode())
+            self._ask(life, primary, key, primary.submit, value.encode())
         except (Aborted, IdConflict):
             earlier.remove(attempt)  # that is recorded
             raise
@@ -326,8 +326,26 @@ class User:
     def _text(self, key: str, looks_back: float | None) -> str | None:
         life, primary = self._primary(looks_back)
         self._travel()
-        payload: bytes | None = life.ask(self._plot.patience_s, primary.read, job_id_for(key))
+        payload: bytes | None = self._ask(life, primary, key, primary.read)
         return None if payload is None else payload.decode()
+
+    def _ask(self, life: Life, primary: Primary, key: str, call: Callable[..., Any], *args: Any) -> Any:
+        """As :meth:`Life.ask`; the reason of a refusal has to be true."""
+        stage, began_s = self._stage, time.monotonic()
+        try:
+            return life.ask(self._plot.patience_s, call, job_id_for(key), *args)
+        except Refused as refusal:
+            leads = stage.epoch.primary_seat == primary.epoch.primary_seat
+            reasons = {
+                Fenced: not leads,
+                NoBackup: not (leads and stage.has_a_backup(life.client, began_s)),
+                DiskRefused: life.disk.troubled_s >= began_s,
+                IdConflict: len(self._ledger.values[key]) > 1,
+                Aborted: True,  # perhaps long ago: it is judged where it is decided
+            }
+            if not reasons.get(type(refusal)):
+                stage.needless(refusal, began_s, "that was not so")
+            raise
 
     def _travel(self) -> None:
         """A request is on its way."""

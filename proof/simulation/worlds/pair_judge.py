@@ -29,8 +29,12 @@ from lab.simulated.forgetful_disk import ForgetfulDisk
 from lab.simulated.replicated_log import LogEntry
 from proof.chaos.audit import Violation
 from proof.common.patience import until
-from proof.simulation.simulated_stage import SimulatedStage
+from proof.simulation.simulated_stage import LOOK, SimulatedStage
 from proof.simulation.worlds.pair_cast import FOLDER, MEMBERS, Members, Requests
+
+# Exchanges from a record to its ACK at the primary. The backup lists, asks, copies and creates, the primary
+# reads; a list and a read may be under way.
+_ACK = 7
 
 
 class PairLog:
@@ -39,7 +43,7 @@ class PairLog:
     def __init__(self, stage: SimulatedStage, members: Members, later: Container[str] = ()) -> None:
         """``later``: of the records that are there, those that have a thousand older ones."""
         self._later = later
-        self._ensemble, self._members, self._moments = stage.ensemble, members, stage.moments
+        self._stage, self._ensemble, self._members = stage, stage.ensemble, members
         self._epoch = NO_EPOCH
         self.outcomes: dict[str, tuple[Outcome, float]] = {}  # with the seconds at which each was decided
         self.used: dict[str, None] = {}  # transactions with a result: their copies may be gone
@@ -79,7 +83,7 @@ class PairLog:
         if new.primary_seat != old.primary_seat:
             self.led_since = zxid
         with acting(None):
-            eventlet.spawn(self._moments.now, Moment.TAKE_OVER, self._members.at(new.primary_seat))
+            eventlet.spawn(self._stage.moments.now, Moment.TAKE_OVER, self._members.at(new.primary_seat))
         first = (*in_line(list(self._ensemble.nodes[paths.ELECTION].children)), None)[0]
         if new.number != old.number + 1 or new.primary_seat != first:
             sentence = f"epoch {new.number} of {new.primary_seat} follows {old.number}; first is {first}"
@@ -122,6 +126,26 @@ class PairLog:
             disks = sum(self._members.had(number, job_id, outcome.sha256) for number in range(1, MEMBERS + 1))
             if disks < 2:
                 self._complain("stored means on two disks", f"{job_id} is committed with {disks}", job_id)
+        elif (record := self._ensemble.nodes.get(paths.job(job_id))) is not None:
+            self._aborted(job_id, record)
+
+    def _aborted(self, job_id: str, record: tree.Node) -> None:
+        """In the epoch in which it was published: only after all its patience, for a backup in trouble."""
+        stage, members = self._stage, self._members
+        since_s, patience_s = stage.moment_s(record.ctime_ms), members.ack_timeout_s
+        if record.czxid < self._ensemble.nodes[paths.EPOCH].mzxid:
+            return
+        if not stage.has_passed(patience_s, since_s):
+            stage.needless(f"{job_id} is aborted", since_s, f"only a part of its {patience_s:g} s passed")
+        elif (pair := members.pair()) is not None:
+            primary, backup = (members.lives[number - 1] for number in pair)
+            # A backup may have all records before it: three exchanges each, eight at a time.
+            exchanges = _ACK + len(self._ensemble.nodes[paths.JOBS].children) * 3 / 8
+            told_s = since_s - LOOK * stage.exchange_s
+            is_sound = stage.is_quick(backup.client, told_s) and backup.disk.troubled_s < since_s
+            in_time = exchanges * stage.exchange_s < patience_s
+            if is_sound and in_time and stage.has_a_backup(primary.client, since_s):
+                stage.needless(f"{job_id} is aborted", since_s, "nothing ailed the pair")
 
     def _forgotten(self, job_id: str) -> None:
         outcome, decided_s = self.outcomes.pop(job_id, (None, 0.0))

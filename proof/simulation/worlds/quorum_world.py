@@ -17,12 +17,11 @@ from typing import Any
 import eventlet
 
 from app.checker.judges import judge_registers
-from app.checker.verdict import Verdict, violated
 from app.consistency.engine.replicas import ReplicaHost, Replicas
 from app.consistency.engine.versions import Version, Versioned
 from app.consistency.quorum import Quorum, Register
 from app.demo.client_links import WriteProgress
-from app.demo.faults import DELAY_S, HEALED_BY, OF_A_QUORUM_WRITE, TO_PARTICIPANTS, Fault, Moment, Powers
+from app.demo.faults import HEALED_BY, OF_A_QUORUM_WRITE, TO_PARTICIPANTS, Fault, Moment, Powers
 from app.demo.recording import NOT_A_RESULT
 from app.demo.register_client import RegisterClient
 from app.errors import InDoubt, TooFewReplicas
@@ -32,10 +31,7 @@ from lab.simulated.clock import now_s
 from lab.simulated.network import SimulatedLink
 from proof.simulation.simulated_stage import Ambush, Nemesis, Played, Script, SimulatedStage, harm_servers
 
-# An exchange: to a server, on to the leader, and back; at each end it may wait for one that is slower.
-_MESSAGES = 6
 _HEDGE_S = 0.05
-_A_TICK_S = 0.001
 
 
 class Service:
@@ -49,19 +45,9 @@ class Service:
                               where its way was whole for long enough and nobody harmed the servers
     """
 
-    def __init__(
-        self, stage: SimulatedStage, ways: Sequence[SimulatedLink], sessions: Sequence[Any], patience_s: float
-    ) -> None:
-        self._stage, self._ways, self._sessions = stage, ways, sessions
-        self._patience_s = patience_s
-        self._in_time = _HEDGE_S + _MESSAGES * stage.slowest_s < patience_s
-        self._changed_s = [0.0] * len(sessions)  # when each one's connection last came or went
-        for place, session in enumerate(sessions):
-            session.add_listener(partial(self._changed, place))
-        self.broken: list[Verdict] = []
-
-    def _changed(self, place: int, _: object) -> None:
-        self._changed_s[place] = now_s()
+    def __init__(self, stage: SimulatedStage, sessions: Sequence[Any], patience_s: float) -> None:
+        self._stage, self._sessions, self._patience_s = stage, sessions, patience_s
+        self._in_time = _HEDGE_S + stage.exchange_s < patience_s
 
     @contextmanager
     def owes(self, key: str, need: int) -> Iterator[None]:
@@ -70,25 +56,22 @@ class Service:
         try:
             yield
         except TooFewReplicas as refusal:
-            late = now_s() - began_s > self._patience_s - _A_TICK_S
-            served = [
-                place for place in range(len(self._ways)) if self._was_served(key, place, began_s, last)
-            ]
-            served = [place for place in served if not late or self._is_quick(self._ways[place], began_s)]
-            if len(served) >= need:
-                were = f"{len(served)} replicas were served from {began_s:.3f} to {now_s():.3f} s"
-                self.broken.append(violated(f"{refusal}; but {were}"))
+            late = self._stage.has_passed(self._patience_s, began_s)
+            served = sum(
+                self._was_served(key, index, began_s, last)
+                for index, session in enumerate(self._sessions, 1)
+                if not late or (self._in_time and self._stage.is_quick(session, began_s))
+            )
+            if served >= need:
+                self._stage.needless(refusal, began_s, f"{served} replicas were served")
             raise
 
-    def _was_served(self, key: str, place: int, began_s: float, last: int) -> bool:
+    def _was_served(self, key: str, index: int, began_s: float, last: int) -> bool:
         """Ever since: a znode that is older has been there all the time."""
-        found = map(self._stage.ensemble.nodes.get, (paths.host(place + 1), paths.replica(key, place + 1)))
+        found = map(self._stage.ensemble.nodes.get, (paths.host(index), paths.replica(key, index)))
         is_there = all(node is not None and node.czxid <= last for node in found)
-        return is_there and self._sessions[place].connected and self._changed_s[place] < began_s
-
-    def _is_quick(self, way: SimulatedLink, began_s: float) -> bool:
-        cleared_s = way.whole_since_s + DELAY_S[1] + self._stage.slowest_s
-        return self._in_time and not self._stage.servers_harmed and cleared_s < began_s
+        session = self._sessions[index - 1]
+        return is_there and session.connected and session.connected_s < began_s
 
 
 # For how long it waits for a write, in seconds.
@@ -107,7 +90,8 @@ class PartialWrites(Ambush):
     in doubt     fewer than W replicas have it, and the others don't know its version. What a client reads or
                  writes next is what write-back, the write's own id and the order of versions are for
     no reply     all break off while the write is under way: some may have it, and none has said so
-    lost data    W replicas have it, and one loses its data: it must not vote with those that never had it
+    lost data    W replicas have it, and one loses its data: it must not vote with those that never had it.
+                 Or the first to acknowledge does at once, before the Wth
     no hosts     clients with ways of their own lose their connections, once or twice, during the write; and
                  when they ask again all hosts have died
 
@@ -145,7 +129,11 @@ class PartialWrites(Ambush):
             return
         few = choose.sample(replicas, w if lose else choose.randint(1, w - 1))
         with self._away([one for one in replicas if one not in few], choose.choice(_FAULTS)):
-            eventlet.sleep(as_long_as_it_takes)
+            if lose and choose.random() < 0.5:
+                self._stage.moments.wait(Moment.FIRST_ACK, _WAITS_S)
+                few.sort(key=self._cast.last_ack.__eq__)
+            else:
+                eventlet.sleep(as_long_as_it_takes)
             if lose:
                 lose(few.pop())
         if lose or choose.random() < _GO_AWAY:
@@ -222,6 +210,7 @@ class _Cast:
         self.reads = choose.choice(_READS)
         self.ways: list[SimulatedLink] = []  # of host i, at i - 1; the spare's follow
         self.sessions: list[Any] = []
+        self.last_ack = 0  # the replica
 
 
 def play(script: Script) -> Played:
@@ -236,9 +225,7 @@ def play(script: Script) -> Played:
         thread.wait()
     for nemesis in nemeses:
         nemesis.stop()
-    verdict = judge_registers(stage.recorder.history())
-    refused = [("refuses only what it can't do", one) for client in clients for one in client.service.broken]
-    return stage.played([("linearizable", verdict), *refused], cast.clients)
+    return stage.played([("linearizable", judge_registers(stage.recorder.history()))], cast.clients)
 
 
 def _bring_hosts(stage: SimulatedStage, cast: _Cast) -> None:
@@ -289,7 +276,7 @@ class _Client:
             ways = ways[:1] * n
         self._progress = WriteProgress(stage.moments, max(cast.quorum.w, cast.quorum.r), self._way)
         sessions = {way: stage.connect(way) for way in dict.fromkeys(ways)}
-        self.service = Service(stage, ways, [sessions[way] for way in ways], cast.patience_s)
+        self._service = Service(stage, [sessions[way] for way in ways], cast.patience_s)
         values = (_value(name, number) for number in count(1))
         self._registers = {
             key: _Stubborn(
@@ -316,7 +303,7 @@ class _Client:
         for _ in range(operations):
             key = self._choose.choice(self._cast.keys)
             try:
-                with self.service.owes(key, max(self._cast.quorum.w, self._cast.quorum.r)):
+                with self._service.owes(key, max(self._cast.quorum.w, self._cast.quorum.r)):
                     if self._choose.random() < self._reads:
                         self._clients[key].read()
                     else:
@@ -328,6 +315,7 @@ class _Client:
 
     def _acknowledged(self, version: Version, index: int) -> None:
         self._acks[version] += 1
+        self._cast.last_ack = index
         if self._acks[version] < self._cast.quorum.w:
             self._moments.now(Moment.FIRST_ACK, self._way)
 

@@ -5,6 +5,7 @@ the answer takes its way back.
 """
 
 import os
+import random
 import shutil
 import stat
 from collections.abc import Callable
@@ -20,11 +21,12 @@ from app.demo.faults import moment_of
 from app.errors import Unreachable
 from app.mapreduce.job_process import InProcess
 from app.pod import Pod
+from app.session import WorkerSession
 from app.settings import Settings, WorkerSettings
 from app.web.logs import Tail
 from app.worker import Worker
 from app.zookeeper import client as zk
-from lab.simulated.clock import SimulatedProcess, acting, after
+from lab.simulated.clock import SimulatedProcess, acting, after, judging, now_s
 from lab.simulated.kazoo_client import Client
 from lab.simulated.network import OnALine
 from proof.common.patience import Answer
@@ -32,6 +34,7 @@ from proof.simulation.simulated_stage import SimulatedStage
 
 # One way of a request or an answer, in seconds.
 _HTTP_S = (0.0005, 0.01)
+_COPY_S = (0.0005, 0.02)
 _MOST_BYTES = 1 << 20
 # By inode, what was there at the last fsync: a file's size, for each is written once; a folder's names.
 _synced: dict[int, Any] = {}
@@ -42,6 +45,16 @@ def _note(handle: int) -> None:
     about = os.fstat(handle)
     is_folder = stat.S_ISDIR(about.st_mode)
     _synced[about.st_ino] = os.listdir(handle) if is_folder else about.st_size
+
+
+def copy_slowly(half_written: Callable[[Path], object], source: Path, target: Path) -> None:
+    """In the place of ``shutil.copyfile``: others run, and its process may die, between two halves."""
+    data = source.read_bytes()
+    with target.open("wb", buffering=0) as file:
+        file.write(data[: len(data) // 2])
+        half_written(target)
+        eventlet.sleep(random.uniform(*_COPY_S))
+        file.write(data[len(data) // 2 :])
 
 
 class Host(OnALine):
@@ -66,6 +79,7 @@ class Host(OnALine):
         self.line = stage.line()
         self.worker: Worker | None = None  # the present life's; None before it is there
         self.on_stored: Callable[[str], object] = lambda job_id: None  # a user is being told that it is
+        self.on_refused: Callable[[Host, float, Any], object] = lambda host, came_s, told: None
         self.is_away = False  # nobody can start it now
         self._pod: Pod | None = None
 
@@ -119,10 +133,14 @@ class Host(OnALine):
         return self.worker is not None and self.worker.master is not None
 
     @property
+    def life(self) -> WorkerSession | None:
+        """What its worker does with its present client, if it has one."""
+        return self.worker.life if self.worker is not None else None
+
+    @property
     def session(self) -> int | None:
         """Its present one with the store; None while it has none."""
-        life = self.worker.life if self.worker is not None else None
-        return zk.session_id(life.client) if life is not None else None
+        return zk.session_id(self.life.client) if self.life is not None else None
 
     def end(self, patience_s: float) -> None:
         """It hands over in an orderly way, and ends; or it is killed."""
@@ -158,9 +176,13 @@ class Host(OnALine):
 
     def _serve(self, answered: Any, method: str, path: str, more: dict[str, Any]) -> None:
         assert self._pod is not None  # a worker is there
+        began_s = now_s()
         response = WebClient(self._pod.site, use_cookies=False).open(path, method=method, **more)
         answer = Answer(response.status_code, response.get_data())
-        if path == "/upload" and answer.status == 200:
-            self.on_stored(answer.json["job_id"])
+        with judging():
+            if path == "/upload" and answer.status == 200:
+                self.on_stored(answer.json["job_id"])
+            elif path == "/upload" and answer.status in (403, 503):
+                self.on_refused(self, began_s, answer.json)
         with acting(None):
             after(self._choose.uniform(*_HTTP_S), answered.send, answer)

@@ -110,13 +110,21 @@ class LogJudge:
         if job_id not in self.ended:
             self._on_two_disks(job_id)
 
+    def half_written(self, file: Path) -> None:
+        """Read it now, as anybody may who knows an upload's name."""
+        if file.suffix[1:] in {one.sha256 for one in self.manifests.values()} and not audit.is_whole(file):
+            self._say("a file appears whole", f"{self._name(file.stem)} can be read while it is half written")
+
     def _on_two_disks(self, job_id: str) -> None:
         """From the answer to the end of its job: until then the shared copy may need to be restored."""
         manifest, digest = self.manifests.get(job_id), self._digests.get(job_id)
         names = f"copies/{job_id}.{digest}", f"uploads/{job_id}.{manifest and manifest.sha256}"
-        held = [host for host in self._hosts if all(audit.is_whole(host.disk / name) for name in names)]
-        if len(held) < 2:
-            self._say("an acknowledged payload is on two disks", f"{self._name(job_id)} is on {len(held)}")
+        copies = [[host.disk / name for name in names] for host in self._hosts]
+        whole = [all(map(audit.is_whole, files)) for files in copies if all(map(Path.exists, files))]
+        if sum(whole) < 2:
+            self._say("an acknowledged payload is on two disks", f"{self._name(job_id)} is on {sum(whole)}")
+        elif not all(whole):
+            self._say("a worker keeps no damaged copy", f"one of {self._name(job_id)} is")
 
     def _plan(self, job_id: str, kind: str) -> None:
         name = self._name(job_id)

@@ -29,6 +29,8 @@ _STUBBORN = 0.8
 # How often a user sends an upload again that is stored already.
 _SENDS_AGAIN = 0.3
 _STEP_S = 5.0
+# Why an upload is refused, by words of the answer.
+_REASONS = {"Aborted": b"aborted", "NoBackup": b"no backup", "TooFewNodes": b"alive", "NotMaster": b"master"}
 
 
 @dataclass(eq=False)
@@ -44,6 +46,7 @@ class Expected:
     ids: list[str] = field(default_factory=list)  # those that its user was told
     ending: Ending = "in doubt"
     found: Found = "unseen"
+    told: bytes = b""  # the last answer
 
     def is_right(self, result: bytes) -> bool:
         if self.job == "wordcount" and self.right is not None:
@@ -125,7 +128,9 @@ class Uploader:
         rest_s = partial(self._choose.uniform, *_BREATH_S)
         upload.ending = until_known(partial(self._send, upload), _UPLOAD_S, rest_s, stubborn=stubborn)
         if upload.ending == "refused":
-            pending.refused("ByTheMaster")
+            pending.refused(
+                next((name for name, words in _REASONS.items() if words in upload.told), "Refused")
+            )
         else:
             (pending.ok if upload.ending == "stored" else pending.unknown)()
 
@@ -134,6 +139,7 @@ class Uploader:
             "POST", "/upload", self._patience_s, file=(upload.name, upload.data, upload.job),
             headers={"Idempotency-Key": upload.key},
         )  # fmt: skip
+        upload.told = b"" if answer is None else answer.body
         if answer is not None and answer.status == 200:
             upload.ids.append(answer.json["job_id"])
         return answer, unheard

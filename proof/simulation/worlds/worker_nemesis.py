@@ -36,15 +36,21 @@ _KILLS_THE_MASTER, _CLEANED_S = 0.3, (0.0, 0.05)
 _LATE = 0.7
 _LEADS_S, _LOOKS_S, _AGAIN_S = 10.0, (0.0, 0.01), 0.625
 _TICK_S = 0.001
+# One claim in so many costs its claimant the session, or the life.
+_STRUCK = 0.3
+# Who is away for so many times a session's time has been missed, and replaced.
+_REPLACED = (3.0, 6.0)
 
 
 class _Ambush:
     """What all have in common."""
 
-    def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], first: int) -> None:
+    first: int  # number of its first order
+
+    def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
         self._stage, self._hosts = stage, {host.name: host for host in hosts}
         self._choose = stage.chance(type(self).__name__)
-        self._next, self._end, self._over = first, first + _AT_MOST, False
+        self._next, self._end, self._over = self.first, self.first + _AT_MOST, False
 
     def _strikes(self, how_often: float = 1.0) -> bool:
         """Whether it does now: not always, not too often, and not what shrinking has left out."""
@@ -54,6 +60,16 @@ class _Ambush:
         if self._stage.script.happens(number):
             self._stage.struck.append(number)
         return self._stage.script.happens(number)
+
+    def claimed(self, task: str, name: str) -> None:
+        """A task's claim has taken effect; called by the hub."""
+
+    def _kill(self, host: Host, sessions: tuple[float, float] = (0.0, 2.0)) -> None:
+        """It is back after so many times a session's time."""
+        if not host.process.is_dead and not self._over:
+            self._stage.harmed(Fault.CRASH, host.name)
+            host.crash()
+            eventlet.spawn_after(self._choose.uniform(*sessions) * self._stage.session_s, host.start)
 
     def stop(self) -> None:
         """Strike no more, and heal everybody."""
@@ -69,8 +85,10 @@ class StaleClaims(_Ambush):
     It has been fenced off: its token, the version of the task's znode when it claimed it, is old.
     """
 
+    first = 20_000
+
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
-        super().__init__(stage, hosts, 20_000)
+        super().__init__(stage, hosts)
         self._paused: dict[str, Host] = {}  # task -> its first claimant
 
     def claimed(self, task: str, name: str) -> None:
@@ -112,8 +130,10 @@ class Deaths(_Ambush):
     Or the master does when a job has ended, while it cleans up: the next one has to go on with that.
     """
 
+    first = 40_000
+
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
-        super().__init__(stage, hosts, 40_000)
+        super().__init__(stage, hosts)
         job: Any = jobs.find("seals")
         job.mapped.append(self._mapped)
         stage.ensemble.listeners.append(self._heard)
@@ -135,11 +155,36 @@ class Deaths(_Ambush):
         with acting(None):
             eventlet.spawn_after(self._choose.uniform(*within_s), self._kill, host)
 
-    def _kill(self, host: Host) -> None:
-        if not host.process.is_dead and not self._over:
-            self._stage.harmed(Fault.CRASH, host.name)
-            host.crash()
-            eventlet.spawn_after(self._choose.uniform(0.0, 2 * self._stage.session_s), host.start)
+
+class LoneDeaths(_Ambush):
+    """A claimant dies and stays away, while nothing else fails: the others have no excuse."""
+
+    first = 80_000
+
+    def claimed(self, task: str, name: str) -> None:
+        if not self._hosts[name].leads and self._strikes(_STRUCK):
+            eventlet.spawn(self._kill, self._hosts[name], _REPLACED)
+
+
+class Renewals(_Ambush):
+    """A claimant's session ends, and it goes on with the next one. Then a claim of that one gets no reply."""
+
+    first = 70_000
+
+    def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
+        super().__init__(stage, hosts)
+        self._renewed: set[str] = set()
+
+    def claimed(self, task: str, name: str) -> None:
+        host = self._hosts[name]
+        if name in self._renewed and not self._over:
+            self._renewed.remove(name)
+            self._stage.harmed(Fault.CUT, name)
+            eventlet.spawn(host.line.break_off)
+        elif host.session and self._strikes(_STRUCK):
+            self._renewed.add(name)
+            self._stage.harmed("expire", name)
+            eventlet.spawn(self._stage.ensemble.end_session, host.session)
 
 
 class LateLooks(_Ambush):
@@ -149,8 +194,10 @@ class LateLooks(_Ambush):
     then, the backup stands still in the middle of that.
     """
 
+    first = 50_000
+
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
-        super().__init__(stage, hosts, 50_000)
+        super().__init__(stage, hosts)
         self._led = self._stage.epoch.primary_seat
         stage.ensemble.listeners.append(self._heard)
 
@@ -188,8 +235,10 @@ class Absence(_Ambush):
     Nobody brings them back before their time, and the nemesis ends no earlier.
     """
 
+    first = 60_000
+
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
-        super().__init__(stage, hosts, 60_000)
+        super().__init__(stage, hosts)
         self._away: list[Host] = []
         self._left_s = 0.0
 
@@ -219,13 +268,15 @@ _LATER_S = (0.0, 2.0)
 class Damage(_Ambush):
     """A file of a running job is lost, cut short, or has another byte: at any time after a claim.
 
-    Of what tasks read and what they have made; ``uploads``: the shared copies of these as well. Or the
-    shared volume's power fails.
+    Of what tasks read and what they have made, and the shared copies of uploads. With such a copy the backup
+    may die, or both who have another. Or the shared volume's power fails.
     """
 
-    def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], shared: Path, *, uploads: bool) -> None:
-        super().__init__(stage, hosts, 30_000)
-        self._uploads, self._shared = uploads, shared
+    first = 30_000
+
+    def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], shared: Path) -> None:
+        super().__init__(stage, hosts)
+        self._shared = shared
 
     def claimed(self, task: str, name: str) -> None:
         if self._choose.random() < 0.5:
@@ -233,11 +284,12 @@ class Damage(_Ambush):
 
     def _strike(self) -> None:
         files = sorted(path for path in (self._shared / "jobs").glob("*/*") if path.stat().st_size)
-        if self._uploads:
-            files += sorted(path for path in (self._shared / "uploads").glob("*") if path.suffix != ".part")
+        uploads = sorted(path for path in (self._shared / "uploads").glob("*") if path.suffix != ".part")
+        files = self._choose.choice((files + uploads, uploads))
         if not files or not self._strikes():
             return
-        victim, way = self._choose.choice(files), self._choose.randrange(4)
+        victim = self._choose.choice(files)
+        way = self._choose.choice((0, 1, 2, 2, 2, 3) if victim in uploads else range(4))  # 2: its size fits
         data = bytearray(victim.read_bytes())
         self._stage.harmed("damage", ("lose", "cut short", "flip", "power")[way])
         if way == 0:
@@ -249,6 +301,9 @@ class Damage(_Ambush):
         else:
             data[self._choose.randrange(len(data))] ^= 1
             victim.write_bytes(data)
+        holders = [self._stage.epoch.backup, self._stage.epoch.primary][: self._choose.choice((0, 1, 2, 2))]
+        for name in filter(None, holders if victim in uploads else ()):
+            self._kill(self._hosts[name], _REPLACED)
 
 
 _FAULTS = (Fault.CUT, Fault.SLOW, Fault.CRASH, Fault.PAUSE, Fault.OUTAGE)
@@ -256,26 +311,27 @@ _MOMENTS = (Moment.CLAIMED, *OF_A_TRANSACTION)
 _REST_S = ((0.05, 1.0), (0.3, 4.0), (2.0, 10.0))
 # From less than a message takes to longer than a session, or than a primary waits for its backup.
 _LASTING_S = ((0.003, 15.0), (0.2, 15.0), (3.0, 25.0))
-# How often, of all seeds: servers are harmed, a claimant's lease is outlived, files are damaged;
-# and how often nobody is harmed but files.
-_SERVERS, _STALE, _DAMAGE, _CALM, _DEATHS, _ABSENCE = 0.4, 0.5, 0.2, 0.1, 0.3, 0.2
+# How often, of all seeds: servers are harmed; each of these ambushes lies in wait; nobody is harmed but
+# files; and nothing but claimants.
+_SERVERS, _STALE, _DAMAGE, _DEATHS, _RENEWALS, _ABSENCE = 0.4, 0.5, 0.2, 0.3, 0.3, 0.2
+_CALM, _LONE = 0.1, 0.1
 # How often a worker that takes a seat gets no reply.
 _LOST = 0.3
 
 
 class WorkerNemesis:
-    """All of them. ``masters_stay``: unless they are harmed."""
+    """All of them."""
 
-    def __init__(
-        self, stage: SimulatedStage, hosts: Sequence[Host], shared: Path, *, masters_stay: bool
-    ) -> None:
+    def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], shared: Path) -> None:
         choose = stage.chance("nemesis")
         self.all: list[Any] = []
-        # An upload's second copy is its master's: it is damaged only where the master stays.
+        if stage.chance("lone").random() < _LONE:
+            self.all.append(LoneDeaths(stage, hosts))
+            return
         calm, damages = choose.random() < _CALM, choose.random() < _DAMAGE
         kinds: tuple[Fault, ...] = (Fault.SLOW,) if calm else _FAULTS
         if calm or damages:
-            self.all.append(Damage(stage, hosts, shared, uploads=calm and masters_stay))
+            self.all.append(Damage(stage, hosts, shared))
         if not calm and choose.random() < _STALE:
             self.all.append(StaleClaims(stage, hosts))
         if not calm and choose.random() < _DEATHS:
@@ -292,13 +348,14 @@ class WorkerNemesis:
             _lose_replies_of_seats(stage, hosts, stage.chance("seats"))
         if not calm and choose.random() < _SERVERS:
             self.all.append(harm_servers(stage))
+        if not calm and stage.chance("renewals").random() < _RENEWALS:
+            self.all.append(Renewals(stage, hosts))
         if not calm and stage.chance("absence").random() < _ABSENCE:
             self.all.append(Absence(stage, hosts))  # the last to stop
 
     def claimed(self, task: str, name: str) -> None:
-        """A task's claim has taken effect; called by the hub."""
         for one in self.all:
-            if isinstance(one, StaleClaims | Damage | Absence):
+            if isinstance(one, _Ambush):
                 one.claimed(task, name)
 
     def _harm(self, fault: Fault, victim: int, delay_s: float) -> Callable[[], object]:

@@ -34,10 +34,11 @@ from proof.chaos import audit
 from proof.chaos.audit import Violation
 from proof.common.patience import until
 from proof.simulation.simulated_stage import Played, Script, SimulatedStage
-from proof.simulation.worlds.worker_hosts import Host
+from proof.simulation.worlds.worker_hosts import Host, copy_slowly
 from proof.simulation.worlds.worker_judge import LogJudge, left_in_the_store, leftovers, of_users
 from proof.simulation.worlds.worker_load import Expected, Publisher, Uploader
 from proof.simulation.worlds.worker_nemesis import WorkerNemesis
+from proof.simulation.worlds.worker_service import WorkerService
 
 # (release, how many, how many of these ended longer ago than records stay). At the first or second end of the
 # run there is a look at what may be forgotten: nothing, not yet the whole first page, or that alone.
@@ -97,8 +98,9 @@ class World:
         past = found(stage, root / "shared")
         self.judge = LogJudge(stage.ensemble, self.hosts, [one for upload in past for one in upload.ids])
         self.judge.on_claim.append(self._claimed)
+        self.service = WorkerService(stage, self.hosts, min_nodes)
         for host in self.hosts:
-            host.on_stored = self.judge.answered
+            host.on_stored, host.on_refused = self.judge.answered, self.service.refused
             host.start()
         until(partial(_is_whole, stage), _WHOLE_S, 1.0)
         count = stage.at_most(choose.randint(1, 3), stage.script.clients)
@@ -134,7 +136,10 @@ def _played(script: Script, root: Path, beside: Callable[[World], Any]) -> Playe
     stage = SimulatedStage(script)
     world = World(stage, root)
     more = beside(world)
-    harm = WorkerNemesis(stage, world.hosts, root / "shared", masters_stay=more is None)
+    shutil.copyfile = partial(copy_slowly, world.judge.half_written)  # type: ignore[assignment]
+    if world.judge.releases == 1:  # else workers leave tasks to those of another
+        stage.ensemble.listeners.append(world.service.heard)
+    harm = WorkerNemesis(stage, world.hosts, root / "shared")
     world.judge.on_claim.append(harm.claimed)
     uploads = stage.at_most(stage.chance("uploads").randint(2, UPLOADS), script.operations)
     shares = [len(range(number, uploads, len(world.users))) for number in range(len(world.users))]
@@ -178,6 +183,7 @@ def _ended(world: World) -> dict[str, list[Violation]]:
         ends.append(Violation("five workers come back, with copies on two machines", "not in time"))
     return {
         "the store's log": judge.violations,
+        "no task lies idle": world.service.violations,
         "the users' answers": list(of_users(uploads, judge)),
         "the end": ends,
         "what is left": list(audit.of_leftovers(left)),
@@ -212,14 +218,13 @@ def _left(world: World) -> dict[str, list[str]]:
 
 def _has_converged(world: World) -> bool:
     latest = world.stage.ensemble.nodes[paths.CONFIG].mzxid
-    lives = [host.worker.life for host in world.hosts if host.worker is not None]
+    lives = [host.life for host in world.hosts if host.worker is not None]
     return all(life is not None and life.config.copy.mzxid == latest for life in lives)
 
 
 def _observe(world: World) -> None:
     for host in world.hosts:
-        life = host.worker.life if host.worker is not None else None
-        copy = life.config.copy if life is not None else None
+        copy = host.life.config.copy if host.life is not None else None
         value = dict(copy.value or {}).get("chunk_size") if copy is not None else None
         world.stage.recorder.observe(host.name, "chunk_size", value, (copy.mzxid if copy else -1, ""))  # type: ignore[arg-type]
 

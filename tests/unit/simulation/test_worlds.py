@@ -20,6 +20,7 @@ KEPT = (
     "what is acknowledged is on the backup's disk",
     "what is acknowledged was published",
 )
+NEEDLESS = ("refuses only what it can't do",)
 
 
 @pytest.mark.parametrize(
@@ -46,6 +47,18 @@ KEPT = (
         # a clean-up that nobody finishes when its master has died
         pytest.param("proof/mutants/worker/plan_removed_first.patch", "worker", 11, ("the end",),
                      "a job that has ended is listed once", marks=WHOLE),
+        # refusals that nothing called for
+        ("proof/mutants/eventual/lost_race_refuses.patch", "eventual", 1, NEEDLESS, "another publisher"),
+        pytest.param("proof/mutants/pair/ack_goes_unheard.patch", "pair", 5, NEEDLESS, "", marks=WHOLE),
+        pytest.param("proof/mutants/pair/retry_is_a_conflict.patch", "pair", 1, NEEDLESS, "", marks=WHOLE),
+        pytest.param("proof/mutants/worker/one_worker_too_many.patch", "worker", 3, NEEDLESS, "5 of 5",
+                     marks=WHOLE),
+        # a master that leaves a dead worker's task to its safety net
+        pytest.param("proof/mutants/worker/death_goes_unheard.patch", "worker", 25, ("no task lies idle",),
+                     "", marks=WHOLE),
+        # a copy that has its name before its bytes
+        pytest.param("proof/mutants/worker/copied_in_place.patch", "worker", 1, ("the store's log",),
+                     "a file appears whole", marks=WHOLE),
     ],
 )  # fmt: skip
 def test_a_wrong_protocol_is_convicted(tmp_path, patch, world, first, judges, begins):
