@@ -183,11 +183,7 @@ def _parser() -> argparse.ArgumentParser:
     add(check, on_servers=False)
     ups = add(up)
     ups.add_argument("--workers", type=int, choices=range(1, 21), default=5, metavar="N", help="1 to 20 (5)")
-    ups.add_argument(
-        "--port", type=_port, default=PAGE_PORT, help="of the page, or the next free one (%(default)s)"
-    )
     ups.add_argument("--restart", action="store_true", help="start a worker that has ended again")
-    ups.add_argument("--share", action="store_true", help="let others of this network look at the page, too")
     ups.add_argument("--week", type=_week, metavar="NAME", help="the lesson has another week's steps, too")
     ups.add_argument("--simulated", action="store_true", help="in one process, also where there are servers")
     ups.add_argument("--json", action="store_true", help="say what runs where as one line of JSON")
@@ -208,10 +204,9 @@ def _parser() -> argparse.ArgumentParser:
     deploys, _, pages = on_kubernetes
     deploys.add_argument("--small", action="store_true", help="one ZooKeeper server, for a laptop with 8 GB")
     deploys.add_argument("--memory", type=int, metavar="MIB", help="for minikube, when it is started (4096)")
-    pages.add_argument("--port", type=_port, default=PAGE_PORT, help="or the next free one (%(default)s)")
-    pages.add_argument(
-        "--share", action="store_true", help="let others of this network look at the page, too"
-    )
+    for sub in (ups, pages):
+        sub.add_argument("--port", type=_port, default=PAGE_PORT, help="or the next free one (%(default)s)")
+        sub.add_argument("--share", action="store_true", help="let others of this network see the page, too")
     return parser
 
 

@@ -17,7 +17,6 @@ from lab.interrupts import Interrupted, Interrupts
 from lab.weeks import DEMOS as DEMOS, TOP, scripts
 
 WORST_FIRST = (130, 1, 2, 3, 4)  # interrupted, violated, bad usage, no ZooKeeper, in doubt
-PROGRAM = "lab demo"
 VERDICTS = {0: "held", 1: "VIOLATED", 4: "in doubt"}
 CLAIMS = {
     "easy": "eventual consistency: all copies converge, none goes back, no update is lost",
@@ -28,7 +27,7 @@ CLAIMS = {
 
 def demo(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """run the demos, or those named, one after another on one ensemble; the worst status is ours"""
-    parser = Parser(prog=PROGRAM)
+    parser = Parser(prog="lab demo")
     names = list(takewhile(lambda word: not word.startswith("-"), arguments.rest))
     given = arguments.rest[len(names) :]
     demos: dict[str, str | Path] = {**scripts(), **DEMOS}

@@ -109,6 +109,13 @@ class Leadership:
         except (KazooException, self._client.handler.timeout_exception) as exc:
             raise EnsembleError(f"ZooKeeper doesn't list the live workers ({type(exc).__name__})") from exc
 
+    def be_alone(self, ours: int, interrupts: Interrupts) -> None:
+        """Two clusters on one root would take each other's jobs, and neither has the other's files."""
+        if not interrupts.until(lambda: len(self.seats()) <= ours, EXPIRED_S):
+            others = ", ".join(sorted({holder(seat) for seat in self.seats()})[:5])
+            remedy = "end them first, or `unset ZK_HOSTS` to have servers of your own"
+            raise WorkersError(f"others live on {self._zk_hosts} already ({others}): {remedy}")
+
     def _new_client(self) -> Any:
         retry = {"max_tries": -1, "max_delay": LONGEST_PAUSE_S}
         client = KazooClient(
@@ -193,6 +200,8 @@ def run(ensemble: Ensemble | None, arguments: argparse.Namespace, interrupts: In
     """Keep a cluster until a signal ends it. ``ensemble``: None where ZK_HOSTS names the servers."""
     with _cluster(ensemble, arguments, interrupts) as cluster:
         cluster.wait_ready(interrupts)
+        if ensemble is None:  # another may have begun when we did
+            cluster.leadership.be_alone(arguments.workers, interrupts)
         print(_as_json(cluster, ensemble) if arguments.json else _as_text(cluster), flush=True)
         with suppress(Interrupted):
             while True:
@@ -230,11 +239,8 @@ def _cluster(
         leadership = stack.enter_context(Leadership(zk_hosts, lead_to))
         if not interrupts.until(lambda: leadership.connected, ZOOKEEPER_S):
             raise EnsembleError(f"no reply from {zk_hosts} within {ZOOKEEPER_S:g} s")
-        # Two clusters on one root would take each other's jobs, and neither has the other's files.
-        if ensemble is None and not interrupts.until(lambda: not leadership.seats(), EXPIRED_S):
-            others = ", ".join(sorted({holder(seat) for seat in leadership.seats()})[:5])
-            remedy = "end them first, or `unset ZK_HOSTS` to have servers of your own"
-            raise WorkersError(f"others live on {zk_hosts} already ({others}): {remedy}")
+        if ensemble is None:
+            leadership.be_alone(0, interrupts)
         stack.enter_context(workers)
         yield Laboratory(zk_hosts, den.path, forwarder, leadership, workers, shared, for_class)
 

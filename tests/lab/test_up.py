@@ -21,18 +21,14 @@ from lab.workers import Workers, WorkersError
 from tests.conftest import laboratory, nobody_listens, until
 from tests.lab.supervisor import NEW_MASTER_S, RUN_S, Running, alive, answer, supervisor
 
-SMALL = ("--workers", "3", "--servers", "1")
-
-
-def any_port():
-    return ("--port", str(free_ports(1)[0]))
+SMALL = ("--workers", "3", "--servers", "1", "--port", "0")
 
 
 @pytest.fixture(scope="module")
 def cluster():
     """One for many tests: who is killed comes back."""
     with supervisor() as opened:
-        yield Running(opened.start("up", *SMALL, *any_port(), "--restart", "--json"))
+        yield Running(opened.start("up", *SMALL, "--restart", "--json"))
 
 
 @pytest.fixture(scope="module")
@@ -114,7 +110,7 @@ def test_clients_of_a_stopped_master_are_cut_off_and_find_the_next_one(cluster):
 @pytest.mark.whole
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_ends_all_and_leaves_no_process_no_directory_no_container(lab, signum):
-    running = Running(lab.start("up", *SMALL, *any_port(), "--json"))
+    running = Running(lab.start("up", *SMALL, "--json"))
     assert all(alive(pid) for pid in running.pids)
     assert running.end(signum) == 0
     assert not any(alive(pid) for pid in running.pids)
@@ -124,7 +120,7 @@ def test_a_signal_ends_all_and_leaves_no_process_no_directory_no_container(lab, 
 
 @pytest.mark.whole
 def test_interrupted_while_the_workers_start_it_leaves_nothing(lab, elsewhere):
-    process = lab.start("up", *SMALL, *any_port(), ZK_HOSTS=elsewhere)
+    process = lab.start("up", *SMALL, ZK_HOSTS=elsewhere)
     until(lambda: bool(list(lab.directory.glob("*/worker-3.log"))), lab.leftovers)
     for _ in range(3):  # an impatient user
         process.send_signal(signal.SIGINT)
@@ -137,21 +133,21 @@ def test_interrupted_while_the_workers_start_it_leaves_nothing(lab, elsewhere):
 
 @pytest.mark.whole
 def test_workers_end_with_a_laboratory_that_is_killed_and_the_next_one_starts_afresh(lab, elsewhere):
-    running = Running(lab.start("up", *SMALL, *any_port(), "--json", ZK_HOSTS=elsewhere))
+    running = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     assert (running.announced["servers"], running.announced["control"]) == ([], None)
     running.end(signal.SIGKILL)
     until(lambda: not any(alive(pid) for pid in running.pids), lambda: running.pids)
     until(lambda: lab.leftovers() == [], lab.leftovers)
-    again = Running(lab.start("up", *SMALL, *any_port(), "--json", ZK_HOSTS=elsewhere))
+    again = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     assert answer(f"{again.url}/readyz").status_code == 200
     assert again.end() == 0
 
 
 @pytest.mark.whole
 def test_where_other_workers_live_it_says_who_with_status_3_and_leaves_them_alone(lab, elsewhere):
-    first = Running(lab.start("up", *SMALL, *any_port(), "--json", ZK_HOSTS=elsewhere))
+    first = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     master = first.master()
-    status, output, errors = lab.run("up", *SMALL, *any_port(), ZK_HOSTS=elsewhere)
+    status, output, errors = lab.run("up", *SMALL, ZK_HOSTS=elsewhere)
     assert (status, output) == (3, "")
     told = errors.splitlines()[1:]
     assert len(told) == 1
@@ -161,8 +157,14 @@ def test_where_other_workers_live_it_says_who_with_status_3_and_leaves_them_alon
 
 
 @pytest.mark.whole
+def test_two_that_begin_at_once_do_not_both_stay(lab, elsewhere):
+    both = [lab.start("up", *SMALL, ZK_HOSTS=elsewhere) for _ in range(2)]
+    until(lambda: any(one.poll() == 3 and "others live" in one.stderr.read() for one in both), lab.leftovers)
+
+
+@pytest.mark.whole
 def test_a_worker_that_dies_stays_down_unless_wished_otherwise(lab, elsewhere):
-    running = Running(lab.start("up", *SMALL, *any_port(), "--json", ZK_HOSTS=elsewhere))
+    running = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     os.kill(running.pids[0], signal.SIGKILL)
     running.until_said(f"worker-1 (pid {running.pids[0]}) was ended by SIGKILL")
     time.sleep(workers.RESTART_AFTER_S + 0.5)
@@ -187,15 +189,15 @@ def test_a_port_that_is_taken_gives_way_to_the_next_one_and_that_is_said(lab, el
 
 @pytest.mark.whole
 def test_without_json_a_person_reads_where_the_page_is_and_how_to_kill_the_master(lab, elsewhere):
-    port = any_port()
-    process = lab.start("up", *SMALL, *port, ZK_HOSTS=elsewhere)
+    (port,) = free_ports(1)
+    process = lab.start("up", *SMALL, "--port", str(port), ZK_HOSTS=elsewhere)
     lines = []
     for line in process.stdout:
         lines.append(line)
         if "Ctrl-C" in line:
             break
     text = "".join(lines)
-    url = f"http://127.0.0.1:{port[1]}"
+    url = f"http://127.0.0.1:{port}"
     (pid,) = re.findall(r"pid (\d+) .* master$", text, re.M)
     process.send_signal(signal.SIGINT)
     assert process.wait(RUN_S) == 0
@@ -211,12 +213,10 @@ FAILS = r"worker-\d \(pid \d+\) has ended with status 2; its log ends: worker: S
 @pytest.mark.whole
 @pytest.mark.parametrize(
     ("options", "restarts", "why"),
-    [(SMALL, 0, FAILS), (("--workers", "1", "--restart"), 5, ".*after 5 restarts in 60 s")],
+    [(SMALL, 0, FAILS), ((*SMALL, "--workers", "1", "--restart"), 5, ".*after 5 restarts in 60 s")],
 )
 def test_why_there_are_no_workers_is_said_in_one_line_with_status_3(lab, elsewhere, options, restarts, why):
-    status, output, errors = lab.run(
-        "up", *options, *any_port(), ZK_HOSTS=elsewhere, SESSION_TIMEOUT_S="never"
-    )
+    status, output, errors = lab.run("up", *options, ZK_HOSTS=elsewhere, SESSION_TIMEOUT_S="never")
     assert (status, output) == (3, "")
     assert re.match(f"lab: no workers: {why}", errors.splitlines()[-1])
     assert errors.count("is started again") == restarts
@@ -237,7 +237,7 @@ def test_a_worker_that_is_never_ready_is_named(monkeypatch):
 @pytest.mark.whole
 def test_a_zookeeper_that_nobody_reaches_is_said_with_status_3(lab):
     with nobody_listens() as nobody:  # it gives up by itself, long before RUN_S
-        status, _, errors = lab.run("up", *SMALL, *any_port(), ZK_HOSTS=f"127.0.0.1:{nobody}")
+        status, _, errors = lab.run("up", *SMALL, ZK_HOSTS=f"127.0.0.1:{nobody}")
     assert status == 3
     assert "no ZooKeeper: no reply from" in errors.splitlines()[-1]
     assert lab.leftovers() == []
