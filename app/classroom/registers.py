@@ -49,7 +49,7 @@ _STRAGGLERS_S = 1.2
 _LATE_S = 5.0
 _TITLES = {"full": "The full protocol", "notes": "The short protocol, as in the notes"}
 _ROWS = {
-    "full": ("full protocol", "majority first; v goes with the value"),
+    "full": ("full protocol", "quorum first; v goes with the value"),
     "notes": ("short protocol", "stores anyway; each has its own v"),
 }
 _ALL = frozenset(range(1, N + 1))
