@@ -1,5 +1,6 @@
 """Each fault from its pod's card: its effect, and its healing."""
 
+import re
 import time
 
 import pytest
@@ -120,14 +121,15 @@ def test_a_seed_is_a_surprise_that_ends_after_its_time(tab, cluster):
     assert again.value.request.post_data == first.value.request.post_data
 
 
-def choose_min_nodes(tab, number):
-    with tab.page.expect_response("**/min-nodes") as answer:
-        tab.page.select_option("#min_nodes", str(number))
+def choose(tab, name, number):
+    """Return when it is so: a page that is closed before has asked for nothing."""
+    with tab.page.expect_response(re.compile("/(min-nodes|bench/load|bench/dial)$")) as answer:
+        tab.page.select_option(f"#{name}", str(number))
     assert answer.value.ok
 
 
 def test_four_workers_are_enough_for_an_upload_under_the_next_master_too(tab, cluster):
-    choose_min_nodes(tab, 4)
+    choose(tab, "min_nodes", 4)
     try:
         cluster.kill(cluster.who("master"))
         tab.says("#connection", "leads now")
@@ -135,4 +137,4 @@ def test_four_workers_are_enough_for_an_upload_under_the_next_master_too(tab, cl
         tab.says("#said", "words.txt was stored on two disks")
         tab.page.wait_for_function("() => document.getElementById('min_nodes').value === '4'")
     finally:
-        choose_min_nodes(tab, 5)
+        choose(tab, "min_nodes", 5)

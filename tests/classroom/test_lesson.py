@@ -21,6 +21,17 @@ def did(tab):
     return tab.page.wait_for_function(script, timeout=STEP_MS).json_value()
 
 
+def come_to(tab, step, clicks):
+    """The lesson, in this step, after so many of its clicks."""
+    tab.press("#lesson-open")
+    while not str(tab.page.text_content("#lesson-title")).startswith(f"{step} of 9"):
+        tab.press("#lesson-next")
+    for _ in range(clicks):
+        tab.press("#lesson-do")
+        assert did(tab).startswith("Predict: ")
+        assert not tab.page.locator(".replica.stored", has_text="unwritten").count()
+
+
 def done_whole(tab):
     """Every click of a step; what the lesson says in the end."""
     for _ in range(CLICKS):
@@ -55,6 +66,7 @@ def test_one_key_does_the_lesson(tab, cluster, axe):
         if number == 2:  # "The job is done": this one, too
             jobs = cluster.http.get(f"{cluster.master_url()}/jobs").json()
             assert {job["state"] for job in jobs} == {"done"}
+            assert not tab.page.locator("#lanes .open").count(), "the answer that was heard is on the trail"
         assert said.startswith("Predict: "), said  # beside what there is to see
         assert "Why: " not in said
         tab.says(selector, *words)
@@ -85,9 +97,7 @@ def test_one_button_stands_out(tab):
 
 
 def test_a_step_that_ends_otherwise_says_so_and_not_what_was_to_be_seen(tab):
-    tab.press("#lesson-open")
-    for _ in range(3):
-        tab.press("#lesson-next")
+    come_to(tab, 4, 0)
     tab.page.route("**/bench/write", lambda route: route.abort())
 
     tab.press("#lesson-do")
@@ -98,9 +108,7 @@ def test_a_step_that_ends_otherwise_says_so_and_not_what_was_to_be_seen(tab):
 
 
 def test_the_lesson_is_left_in_the_middle_of_a_click_and_taken_up_again_there(tab):
-    tab.press("#lesson-open")
-    for _ in range(2):
-        tab.press("#lesson-next")
+    come_to(tab, 3, 0)
     tab.press("#lesson-do")
     tab.page.wait_for_selector(".harmed")
     tab.press("#lesson-next")

@@ -8,7 +8,7 @@ from app.consistency.engine.versions import decode
 from app.zookeeper import client as zk, paths
 from tests.classroom.conftest import PAGE
 from tests.classroom.test_faults_at_hand import press
-from tests.classroom.test_lesson import did
+from tests.classroom.test_lesson import come_to, did
 from tests.conftest import visit
 
 pytestmark = pytest.mark.whole
@@ -63,16 +63,6 @@ def test_a_read_mends_what_it_meets_by_the_full_protocol_and_nothing_by_the_shor
     assert ask.held("notes") == ["old", "new", "old", "new", "new"]
 
 
-def come_to(tab, step, clicks):
-    """The lesson, in this step, after so many of its clicks."""
-    tab.press("#lesson-open")
-    while not str(tab.page.text_content("#lesson-title")).startswith(f"{step} of 9"):
-        tab.press("#lesson-next")
-    for _ in range(clicks):
-        tab.press("#lesson-do")
-        assert did(tab).startswith("Predict: ")
-
-
 @pytest.mark.parametrize(("step", "clicks"), [(3, 1), (4, 2)])
 def test_what_somebody_has_healed_is_not_said_to_be_out_of_reach(tab, step, clicks):
     come_to(tab, step, clicks)
@@ -83,6 +73,20 @@ def test_what_somebody_has_healed_is_not_said_to_be_out_of_reach(tab, step, clic
     tab.press("#lesson-do")
 
     assert did(tab).startswith("Not seen: somebody has healed a pod")
+
+
+def test_a_pod_that_is_healed_before_its_session_has_ended_is_not_waited_for(tab):
+    come_to(tab, 3, 0)
+    tab.press("#lesson-do")
+    press(tab, "heal", tab.page.text_content(".harmed h3"))
+    tab.says("#lesson-words", "Not seen: somebody has healed a pod")
+
+
+def test_no_version_is_told_where_somebody_else_has_written(tab):
+    come_to(tab, 6, 1)
+    tab.press("#quorum button[value=write]")
+    tab.press("#lesson-do")
+    assert did(tab).startswith("Not seen: somebody else has written")
 
 
 def test_a_master_that_does_not_die_is_not_said_to_be_succeeded(tab):

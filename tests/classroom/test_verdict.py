@@ -5,7 +5,7 @@ import pytest
 from app.checker.linearizability import check_registers
 from app.checker.parsing import read_history
 from tests.classroom.conftest import PAGE
-from tests.classroom.test_faults_at_hand import all_alive, press
+from tests.classroom.test_faults_at_hand import all_alive, choose, press
 
 pytestmark = pytest.mark.whole
 
@@ -13,17 +13,12 @@ pytestmark = pytest.mark.whole
 def begin(tab, w, r):
     """A new round, with nothing recorded yet."""
     for name, value in (("w", 1 + w % 5), ("w", w), ("r", 1 + r % 5), ("r", r)):
-        with tab.page.expect_response("**/bench/dial"):
-            tab.page.select_option(f"#{name}", str(value))
+        choose(tab, name, value)
         # The next order says both: it must not take an older one's for this.
         script = "([name, value]) => document.querySelectorAll(`#overlap i.${name}`).length === value"
         tab.page.wait_for_function(script, arg=[name, value])
     tab.says("#overlap", f"R+W={w + r}")
     tab.says("#full-verdict", "nothing to judge yet")
-    all_hosted(tab)
-
-
-def all_hosted(tab):
     # A link that an order cut stays cut, and its replica has a host all the same.
     tab.page.wait_for_function("""() => !document.querySelector(".replica[title*=': no host']")""")
 
@@ -35,21 +30,12 @@ def ask(tab, op, value="", *replicas):
     return [str(tab.page.text_content(f"#{one}-said")) for one in ("quorum", "notes")]
 
 
-def load(tab, clients):
-    """Return when it is so: a page that is closed before has asked for nothing."""
-    with tab.page.expect_response("**/bench/load"):
-        tab.page.select_option("#load", str(clients))
-
-
 def hosts(tab, replicas):
     boxes = (f"#replicas li:nth-child({replica}) .host .heard" for replica in replicas)
     return [str(tab.page.text_content(box)) for box in boxes]
 
 
-def test_the_notes_protocol_reads_what_was_overwritten_and_the_full_one_never_with_the_same_clicks(
-    tab, cluster
-):
-    del cluster
+def test_the_notes_protocol_reads_what_was_overwritten_and_the_full_one_never_with_the_same_clicks(tab):
     begin(tab, 3, 3)
     ask(tab, "write", "red")
     ask(tab, "write", "green", 1, 4, 5)
@@ -74,12 +60,11 @@ def test_the_notes_protocol_reads_what_was_overwritten_and_the_full_one_never_wi
     assert sorted(stale_read.answered_by) == sorted(hosts(tab, (1, 2, 3)))
 
 
-def test_small_quorums_are_convicted_in_ten_rounds_of_faults(tab, cluster):
-    del cluster
+def test_small_quorums_are_convicted_in_ten_rounds_of_faults(tab):
     begin(tab, 2, 2)
     tab.says("#overlap", "stale reads, mostly after a fault")
     few, most = hosts(tab, (1, 5)), hosts(tab, (2, 3, 4))
-    load(tab, 8)
+    choose(tab, "load", 8)
 
     for _ in range(10):  # a minute, where nothing else is in the way
         if "VIOLATED" in str(tab.page.text_content("#full-verdict")):
@@ -97,7 +82,7 @@ def test_small_quorums_are_convicted_in_ten_rounds_of_faults(tab, cluster):
 
     # After the last round, too.
     tab.says("#full-verdict", "VIOLATED", "although")
-    load(tab, 0)
+    choose(tab, "load", 0)
 
 
 def test_the_verdict_and_the_value_survive_a_change_of_master(tab, cluster):
@@ -121,7 +106,7 @@ def test_the_verdict_and_the_value_survive_a_change_of_master(tab, cluster):
 
 def test_a_load_that_a_page_wants_goes_on_under_the_next_master(tab, cluster):
     begin(tab, 3, 3)
-    load(tab, 2)
+    choose(tab, "load", 2)
     tab.says("#full-verdict", "no wrong answer so far")
     cluster.kill(cluster.who("master"))
     tab.says("#connection", "leads now")

@@ -118,7 +118,7 @@ def test_a_replica_that_missed_a_write_is_shown_stale_and_written_back(tab, clus
             break
 
     assert "stale" in said
-    assert tab.page.locator(".replica.back").count() >= 1
+    tab.page.wait_for_selector(".replica.back")
 
 
 def test_too_few_replicas_refuse_in_a_sentence(tab, cluster):

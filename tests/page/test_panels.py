@@ -195,7 +195,7 @@ def test_a_quorum_write_and_a_read_light_up_who_took_part(tab):
 
     tab.says("#quorum-said", "wrote version", "stored at")
     tab.says("#object-name", "page_register")
-    assert tab.page.locator(".replica.stored").count() >= 3
+    tab.page.locator(".replica.stored").nth(2).wait_for()
 
     tab.press("#quorum button[value=read]")
 

@@ -57,7 +57,7 @@ let shown = null; // the last trail
 
 /** `leader`: who leads now. A trail of a former master stays until there is another one. */
 export function showTrail(trail, leader) {
-  shown = trail ?? shown;
+  if (trail && (trail.job !== shown?.job || trail.primary === leader)) shown = trail; // its heir knows less of it
   if (!shown) {
     put("lanes", h("p", "quiet", "No upload yet (since this page opened, or this master took over)."));
     return;

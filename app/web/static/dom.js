@@ -3,7 +3,7 @@
 import { WORDS } from "./words.js";
 
 /** An element, by its id or itself. */
-export const found = (id) => (id instanceof Node ? id : document.getElementById(id));
+export const found = (id) => (id.nodeType ? id : document.getElementById(id));
 
 export const put = (id, ...children) => found(id).replaceChildren(...children);
 
@@ -21,8 +21,8 @@ export function h(tag, attributes = {}, ...children) {
 }
 
 /** Set the text only if it is another one: a screen reader hears a change, and not every event. */
-export function say(where, text) {
-  if (found(where).textContent !== text) found(where).textContent = text;
+export function say(id, text) {
+  if (found(id).textContent !== text) found(id).textContent = text;
 }
 
 const KNOWN = new RegExp(`\\b((?:${Object.keys(WORDS).join("|")})s?)\\b`, "i");

@@ -59,7 +59,7 @@ export class Job {
   offer(file) {
     const chosen = new DataTransfer();
     chosen.items.add(file);
-    found("upload").elements.image.files = chosen.files;
+    found("upload").image.files = chosen.files;
     this.suit(file);
     found("upload").requestSubmit();
   }

@@ -12,6 +12,7 @@ const KEEP_MS = 15_000; // the lesson is free a minute after its page has fallen
 const button = found("lesson-do");
 const next = found("lesson-next");
 let gone = false; // from the step: a click of it that is under way ends where it waits
+let writes = 0; // the step's own, in this round; NaN under a load
 
 /** `on`: what the page's own buttons do, and `convicted(protocol)`: whether the checker convicts it. */
 export class Lesson {
@@ -140,15 +141,13 @@ export class Lesson {
     const { clicks } = this;
     if (this.looks) {
       await this.tell({ take: true });
-      this.show();
-      return;
+      return this.show();
     }
     this.trouble = "";
     if (this.done === clicks.length) {
       this.done++;
       this.show();
-      this.tell();
-      return;
+      return this.tell();
     }
     this.done %= clicks.length + 1;
     button.disabled = true;
@@ -199,8 +198,6 @@ const live = ({ pods }) => [...pods.live.values()];
 /** The pods that host these replicas. */
 const hosts = (on, ...replicas) => live(on).filter((pod) => replicas.includes(pod.slot)).map((pod) => pod.pod);
 
-const allHosted = (on) => hosts(on, 1, 2, 3, 4, 5).length === 5;
-
 /** An Error where it wasn't done. */
 async function harm(on, pod, fault, seconds) {
   const error = await on.faults.order(pod, fault, seconds);
@@ -213,17 +210,19 @@ async function heal(on) {
 
 /** A load of so many clients; an Error where there is none. */
 async function crowd(on, clients) {
-  if (!(await on.load(clients))) throw new Error("no load was begun");
+  writes = NaN;
+  if (!(await on.load(Number(clients)))) throw new Error("no load was begun");
 }
 
 /** A master, five whole pods and a new round, whatever was done before; asked for until it is so, and quietly. */
 async function whole(on, check = stay) {
+  writes = 0;
   for (const end = Date.now() + 120_000; ; await rest(100)) {
     check();
     if (Date.now() > end) throw new Error("five whole pods take over two minutes");
     if (document.body.className) continue;
     await heal(on);
-    if (!on.faults.harms.size && allHosted(on) && (await on.load(0, "")) && (await on.dial(3, 3, ""))) return;
+    if (!on.faults.harms.size && hosts(on, 1, 2, 3, 4, 5).length === 5 && (await on.load(0, "")) && (await on.dial(3, 3, ""))) return;
   }
 }
 
@@ -235,13 +234,16 @@ async function upload() {
 
 /** Neither the master nor its backup: the page goes on. Until they are healed. */
 async function cut(on, number) {
-  for (const { pod } of live(on).filter(({ role }) => role === "worker").slice(0, number)) await harm(on, pod, "cut", 0);
-  await until(() => live(on).length === 5 - number);
+  for (const { pod } of live(on).filter(({ role }) => role === "worker").slice(0, number)) {
+    await harm(on, pod, "cut", 0);
+    await until(() => on.faults.harms.has(pod));
+  }
+  await until(() => apart(on, number) && live(on).length === 5 - number);
 }
 
 /** What a step shows needs them: an Error once somebody has healed one of so many pods. */
 function apart(on, number) {
-  if (on.faults.harms.size < number) throw new Error("somebody has healed a pod in between");
+  if (on.faults.harms.size !== number) throw new Error("somebody has healed a pod in between, or harmed one");
   return true;
 }
 
@@ -253,6 +255,7 @@ async function order(on, op, value, [full, notes], more) {
     const ended = op === "read" && ending === "done" ? `${text}`.replace(/-\d+$/, "") : ending;
     if (ended !== end) throw new Error(`${op} ${ended}${error && `: ${error}`}`);
   }
+  if (op === "write" && ++writes && told.full.text?.endsWith(`-${writes}`) === false) throw new Error("somebody else has written, or chosen W or R");
 }
 
 const write = (on, value, ...replicas) =>
@@ -275,6 +278,7 @@ async function storm(on) {
     await pause(1_500);
   } while (!on.convicted("notes") && found("load").value > 0);
   if (!on.convicted("notes")) throw new Error("the load has ended");
+  if (on.convicted("full")) throw new Error("the full protocol is convicted, too: see W and R");
 }
 
 /** A click, as the lesson has it: one of these, and what it is about. */
@@ -294,7 +298,7 @@ const CLICKS = {
     do {
       say(ended, "");
       await upload();
-      await until(() => ended.textContent || (found("job-state").className === "running" && found("progress").value > 0.1));
+      await until(() => ended.textContent || (found("job-state").className === "running" && found("progress").value > 0.1 && !document.querySelector("#lanes .open")));
     } while (ended.textContent && --tries);
     const [old, heir] = ["master", "backup"].map((role) => on.pods.who(role)?.pod);
     if (!ended.textContent) await harm(on, old, "crash", 0);
@@ -337,9 +341,14 @@ const CLICKS = {
     await until(() => on.convicted(convicted));
   },
 
-  load: (on, clients) => crowd(on, Number(clients)),
+  load: crowd,
   storm,
-  dial: (on, w, r, value) => on.dial(Number(w), Number(r)).then(() => write(on, value)),
+
+  async dial(on, w, r, value) {
+    writes &&= 0;
+    await on.dial(Number(w), Number(r));
+    await write(on, value);
+  },
 
   /** A demo of another week, as the lesson has it. */
   async play() {
@@ -348,7 +357,7 @@ const CLICKS = {
   },
 
   async ride(on, clients) {
-    await crowd(on, Number(clients));
+    await crowd(on, clients);
     await harm(on, on.pods.who("worker")?.pod, "cut", 5);
     await pause(7_000);
     await on.load(0);

@@ -10,7 +10,7 @@ const ROWS = { full: "replicas", notes: "notes-replicas" };
 
 let bench = null; // the classroom's, or null
 let last = null; // the object that is shown elsewhere
-let lit = {}; // what the last read or write touched: {object, classes by replica}, by row
+let lit = {}; // what the last read or write touched: {object, of(replica, what it holds): classes}, by row
 let litUntil = 0; // a version is newer than this one
 let turn = Promise.resolve();
 let waiting = 0;
@@ -93,7 +93,10 @@ function marks(told, row) {
   if (row === "notes" || became !== "rolled") for (const { replica } of told.acknowledged) add(replica, became);
   if (row === "full" && told.op === "write" && told.ending === "done") // the others have it after W of them
     for (let replica = 1; replica <= N; replica++) if (!classes.get(replica)?.includes("stored")) classes.set(replica, " too");
-  return { object: told.object, classes };
+  // News of a replica comes after the answer: no mark before its version shows it.
+  const before = (replica) => newestOf(told.answered.filter((one) => row === "full" || one.replica === replica));
+  const shows = (replica, held) => held?.counter >= before(replica) + { back: 0, stored: 1, rolled: 2 }[became];
+  return { object: told.object, of: (replica, held) => classes.get(replica)?.replace(shows(replica, held) ? "" : / (back|stored|rolled|too)$/, "") };
 }
 
 function sentence(told) {
@@ -163,18 +166,18 @@ function paint() {
     for (const [row, list] of Object.entries(ROWS)) boxes(list, { hosts: bench.hosts, replicas: bench[row] }, touched(row, `classroom_${bench.round}_${row}`));
   } else if (last) {
     say("object-name", last.id ? `${named(last.id)}${last.gone ? ": gone with its job; its last state" : ""}` : "no object yet: write one");
-    boxes("replicas", last, !last.gone && touched("full", last.id));
+    boxes("replicas", last, last.gone ? null : touched("full", last.id));
   }
 }
 
 /** What the last operation did, if it was on this object. */
-const touched = (row, id) => lit[row]?.object === id && lit[row].classes;
+const touched = (row, id) => (lit[row]?.object === id ? lit[row].of : null);
 
 const named = (id) => (id.endsWith("_matrix") ? `the matrix of job ${id.slice(0, 8)}…` : `/objects/${id}`);
 
-function boxes(list, { hosts, replicas }, classes) {
+function boxes(list, { hosts, replicas }, of) {
   const newest = list === ROWS.notes ? 0 : newestOf(replicas);
-  put(list, ...replicas.map((replica, at) => box(hosts[at], replica, at + 1, newest, (classes && classes.get(at + 1)) || "")));
+  put(list, ...replicas.map((replica, at) => box(hosts[at], replica, at + 1, newest, of?.(at + 1, replica) ?? "")));
 }
 
 function box(host, replica, number, newest, touched) {
