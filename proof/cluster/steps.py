@@ -1,5 +1,6 @@
 """What is tried, one step after the other. Every command stands on the screen as it is given."""
 
+import json
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -12,10 +13,13 @@ from proof.cluster.namespace import Corner, corner, say
 
 OVERLAY = "kubectl kustomize --load-restrictor LoadRestrictionsNone k8s/{} | kubectl {} -f -"
 READY = "kubectl rollout status deployment/zk-app"
-URL, ENOUGH = "http://master-service", "/tmp/enough"
+URL = "http://master-service"
+IDLE = "--image-pull-policy=IfNotPresent --command -- sleep 1h"
 MASTER = "kubectl get pods -l role=master -o name"
-# Longer than all pods take to come back; and how long workers stay away, in seconds.
-PATIENCE_S, AWAY_S = 150, 600
+MASTERS_NODE = "kubectl get pods -l role=master -o jsonpath={.items[*].spec.nodeName}"
+# In seconds: longer than all pods take to come back; how long workers stay away; and a node, which is longer
+# than Kubernetes takes to replace its pods.
+PATIENCE_S, AWAY_S, SILENT_S = 150, 600, 120
 FASTER = "; try again with more processors for the cluster, or with nothing else on them"
 
 
@@ -49,24 +53,26 @@ def lose_the_master(its: Corner) -> None:
 
 
 @contextmanager
-def uploading(its: Corner, patience_s: int) -> Iterator[None]:
-    """Uploads go on meanwhile: each is taken within so many seconds, and ends right."""
+def uploading(its: Corner, patience_s: int, node: str = "") -> Iterator[None]:
+    """Uploads go on meanwhile, from this node or any: each is taken within so long, and ends right."""
     script = Path(__file__).with_name("uploader.py").read_text(encoding="utf-8")
-    line = f"kubectl exec -i client -- python3 - {URL} {ENOUGH} {patience_s}"
+    place = json.dumps({"spec": {"nodeName": node}})
+    its.run("kubectl delete pod client --ignore-not-found --now")
+    its.run(f"kubectl run client --image={its.image} --overrides='{place}' {IDLE}")
+    its.run("kubectl wait --for=condition=Ready pod/client --timeout=60s")
+    line = f"kubectl exec -i client -- python3 - {URL} {patience_s}"
     with ThreadPoolExecutor(1) as beside:
         uploads = beside.submit(its.run, line, given=script)
         try:
+            its.until("kubectl exec client -- ls /tmp", lambda said: "begun" in said or uploads.done())
             yield
         finally:
-            its.run(f"kubectl exec client -- touch {ENOUGH}")
-        say(f"{uploads.result().strip()} uploads were acknowledged: each ended right, to the pixel")
-    its.run(f"kubectl exec client -- rm {ENOUGH}")
+            its.run("kubectl exec client -- touch /tmp/enough")
+        uploads.result()
 
 
 def upload_through_faults(its: Corner) -> None:
     """Uploads through a rolling restart, the loss of all servers, and the loss of all workers."""
-    its.run(f"kubectl run client --image={its.image} --image-pull-policy=IfNotPresent --command -- sleep 1h")
-    its.run("kubectl wait --for=condition=Ready pod/client --timeout=60s")
     with uploading(its, PATIENCE_S):
         its.run("kubectl rollout restart deployment/zk-app")
         its.run(READY)
@@ -76,21 +82,28 @@ def upload_through_faults(its: Corner) -> None:
         its.run(READY)
 
 
-def lose_workers_for_long(its: Corner) -> None:
-    """Ten minutes without a node, where the cluster is ours; elsewhere without three of five workers."""
+def lose_three_workers(its: Corner) -> None:
+    """Ten minutes without three of five workers: what was acknowledged is done afterwards."""
+    with uploading(its, AWAY_S + PATIENCE_S):
+        its.run("kubectl scale deployment/zk-app --replicas=2")
+        its.rest(AWAY_S)
+        its.run("kubectl scale deployment/zk-app --replicas=5")
+        its.run(READY)
+
+
+def lose_the_masters_node(its: Corner) -> None:
+    """The master's node falls silent, and uploads are taken again within a minute."""
+    if not its.nodes:
+        say("SKIPPED: only a cluster that this trial has made loses a node")
+        return
     its.run("kubectl set env deployment/zk-app MIN_NODES=3")  # as k8s/overlays/multi-node has it
     its.run(READY)
-    if its.nodes:
-        here = its.run("kubectl get pod client -o jsonpath={.spec.nodeName}")
-        node = next(one for one in its.nodes if one != here)
-        lose, heal, patience_s = f"docker pause {node}", f"docker unpause {node}", 60
-    else:
-        scale = "kubectl scale deployment/zk-app --replicas="
-        lose, heal, patience_s = f"{scale}2", f"{scale}5", AWAY_S + PATIENCE_S
-    with uploading(its, patience_s):
-        its.run(lose)
-        its.rest(AWAY_S)
-        its.run(heal)
+    its.until("kubectl get pods -l app=zk-app -o name", lambda said: said.count("pod/") == 5)
+    node = its.until(MASTERS_NODE, lambda said: said.strip() in its.nodes)
+    with uploading(its, 60, next(one for one in its.nodes if one != node)):
+        its.run(f"docker pause {node}")
+        its.rest(SILENT_S)
+        its.run(f"docker unpause {node}")
         its.run(READY)
 
 
@@ -133,8 +146,8 @@ def shrink_and_spread(its: Corner) -> None:
 
 
 STEPS: tuple[Callable[[Corner], None], ...] = (
-    apply_in_any_order, play_the_demos, lose_the_master, upload_through_faults, lose_workers_for_long,
-    remove, harden, shrink_and_spread,
+    apply_in_any_order, play_the_demos, lose_the_master, upload_through_faults, lose_three_workers,
+    lose_the_masters_node, remove, harden, shrink_and_spread,
 )  # fmt: skip
 
 

@@ -17,8 +17,10 @@ CLUSTER = {
     "-l role=master -o name": {"in turn": ["pod/a\n", "pod/b\n"]},
     "timeout --preserve-status": {"status": 130},
     "ls /demos": {"output": "[]\n"},
-    "exec -i client": {"output": "17\n"},
-    "get pod client": {"output": "n1"},
+    "exec -i client": {"output": "17 uploads: each was taken\n"},
+    "client -- ls": {"output": "begun\n"},
+    "-l app=zk-app -o name": {"output": "pod/a\n" * 5},
+    "spec.nodeName": {"output": "n2"},
     "get /epoch": {"errors": "Insufficient permission : /epoch\n", "status": 1},
     "python3 -c": {"errors": "denied request: a worker changes its own pod only\n", "status": 1},
 }
@@ -30,6 +32,7 @@ NONE = {"config current-context": {"status": 1, "errors": "error: current-contex
 def kind(tools, monkeypatch):
     """A machine with a cluster of kind, which is the current context."""
     monkeypatch.setattr(steps, "AWAY_S", 0)
+    monkeypatch.setattr(steps, "SILENT_S", 0)
     tools.install("kubectl", "kind", "docker")
     tools.cluster(nodes=["n1", "n2"], runtime="containerd", images=dict.fromkeys(("n1", "n2"), OURS))
     tools.answer(CLUSTER)
@@ -50,8 +53,8 @@ def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go
     status, output, errors = kind.run("cluster", module="proof")
     commands = given(kind)
     assert status == 0, errors
-    assert re.fullmatch(r"VERDICT held: 8 steps in \d+ s, and nothing is left of them\n", output)
-    assert "17 uploads were acknowledged" in errors
+    assert re.fullmatch(r"VERDICT held: 9 steps in \d+ s, and nothing is left of them\n", output)
+    assert "17 uploads: each was taken" in errors
     for line in lines_of("README.md"):
         typed = line.replace("exec -it", "exec")
         if line.startswith("kubectl") and "port-forward" not in line:  # a pod in the cluster uploads instead
@@ -60,12 +63,13 @@ def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go
         names_what_exists(line)
     script = (ROOT / "proof/cluster/uploader.py").read_text(encoding="utf-8")
     assert [one["given"] for one in kind.asked() if "exec -i client" in one["asked"]] == [script] * 2
-    assert during_uploads(commands, "kubectl set env deployment/zk-app MIN_NODES=3")[1:] == [
+    first, second = during_uploads(commands)
+    assert second == [
         "kubectl scale deployment/zk-app --replicas=2",
         "kubectl scale deployment/zk-app --replicas=5",
         "kubectl rollout status deployment/zk-app",
     ]
-    assert during_uploads(commands, "kubectl wait --for=condition=Ready pod/client --timeout=60s") == [
+    assert first == [
         "kubectl rollout restart deployment/zk-app",
         "kubectl rollout status deployment/zk-app",
         "kubectl delete pod -l app=zookeeper",
@@ -75,11 +79,12 @@ def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go
     ]
 
 
-def during_uploads(commands, after):
-    """What was done after this until uploads ended."""
-    beside = [one for one in commands if "exec -i client" not in one]
-    begin = beside.index(after) + 1
-    return beside[begin : beside.index("kubectl exec client -- touch /tmp/enough", begin)]
+def during_uploads(commands):
+    """What was done from the first upload until the last, each time."""
+    beside = "\n".join(one for one in commands if "exec -i client" not in one)
+    return [
+        part.splitlines() for part in re.findall(r"(?s)ls /tmp\n(.*?)kubectl exec client -- touch", beside)
+    ]
 
 
 CLEANING = [
@@ -173,8 +178,8 @@ def test_where_only_kind_is_installed_it_makes_a_cluster_loses_a_node_and_delete
     commands = given(kind)
     assert status == 0, errors
     assert re.fullmatch(r"kind create cluster --name NAME --wait 180s --config \S+/kind.yaml", commands[1])
-    paused = [one for one in commands if "pause" in one]
-    assert paused == ["docker pause n2", "docker unpause n2"], "the client is on n1"
+    assert during_uploads(commands)[-1][:2] == ["docker pause n2", "docker unpause n2"], "the master's node"
+    assert '"nodeName": "n1"' in [one for one in commands if "run client" in one][-1]
     assert not [one for one in kind.asked() if "nodeSelector" in one["given"] and "sweep" not in one["given"]]
     assert commands[-1] == "kind delete cluster --name NAME"
 
