@@ -1,7 +1,5 @@
 """python -m app.checker HISTORY.jsonl: which models the registers of a history kept, whoever wrote it."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

@@ -5,8 +5,6 @@ its write is the user's request. Each participant is a process whose reads tell 
 or null. The last one counts, so let all read at the end; who can't tell yet gets no answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from app.checker.history import History, Operation, writes

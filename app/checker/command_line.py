@@ -1,7 +1,5 @@
 """What the checker's commands share: a history file, however it was saved, and answers of one line."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -10,8 +10,6 @@ an operation ends that has no place yet, and
   as good as any, and an order that needs fewer of them can go on in any way in which one with more can
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Sequence

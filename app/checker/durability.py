@@ -6,8 +6,6 @@ sent again: writes of one value to one key are attempts of one transaction. A re
 null where nothing is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 

@@ -7,8 +7,6 @@ Porcupine              the lines of its test_data/jepsen, judged as porcupine_te
                        compare-and-set that failed found another value, nil is the value before any write
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

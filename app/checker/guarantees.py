@@ -7,8 +7,6 @@ real-time causal are not, and are asked of all keys together if one wishes; the 
 asked of each key. A refused write did not happen; a read that returned nothing counts for nothing.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -10,15 +10,13 @@ unknown   no one can say, and it may still take effect, at any time from now on
 Written down, a history is one JSON object a line; what the nemesis did stands between the operations.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import time
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import asdict, dataclass, replace
-from typing import Literal, TextIO, TypeAlias
+from typing import Literal, Self, TextIO, TypeAlias
 
 Value: TypeAlias = str | int | None
 Version: TypeAlias = tuple[int, str]
@@ -72,7 +70,7 @@ class Operation:
         """When its caller knew how it had ended: never, if the outcome is unknown."""
         return math.inf if self.outcome == "unknown" or self.returned_ns is None else self.returned_ns
 
-    def precedes(self, other: Operation) -> bool:
+    def precedes(self, other: Self) -> bool:
         """Whether it had ended when the other began. If neither precedes the other, they are concurrent."""
         return self.ended_ns < other.invoked_ns
 
@@ -105,7 +103,7 @@ class History:
     faults: tuple[FaultEvent, ...] = ()
 
     @classmethod
-    def of(cls, entries: Iterable[Operation | FaultEvent]) -> History:
+    def of(cls, entries: Iterable[Operation | FaultEvent]) -> Self:
         """A history from entries in any order."""
         entries = list(entries)
         operations = [entry for entry in entries if isinstance(entry, Operation)]
@@ -116,7 +114,7 @@ class History:
         )
 
     @classmethod
-    def merged(cls, histories: Iterable[History]) -> History:
+    def merged(cls, histories: Iterable[Self]) -> Self:
         """One history of several processes of a machine, which share its monotonic clock."""
         entries: list[Operation | FaultEvent] = []
         for history in histories:
@@ -155,7 +153,7 @@ def writes(operations: Iterable[Operation], *outcomes: Outcome) -> list[Operatio
 class Pending:
     """An operation that has begun. It ends exactly once; a second ending raises."""
 
-    def __init__(self, recorder: Recorder, begun: Operation, answered_by: Collection[str]) -> None:
+    def __init__(self, recorder: "Recorder", begun: Operation, answered_by: Collection[str]) -> None:
         self._recorder = recorder
         self._begun = begun
         self._answered_by = answered_by

@@ -1,7 +1,5 @@
 """The last word on each demo's run: what its checkers say of a history, in the demo's words where it held."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from app.checker.durability import durable

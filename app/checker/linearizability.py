@@ -26,8 +26,6 @@ An unknown write never ended. If nobody read it, its zone has no first end and c
 had been left out; if somebody did, the first end of its zone is that of the first read.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -112,25 +110,6 @@ def _contradictions(zones: Iterable[Zone]) -> Iterator[tuple[Zone, Zone]]:
         furthest = max(furthest, zone, key=lambda zone: zone.last.invoked_ns)
 
 
-def _found(one: Zone, other: Zone) -> StaleRead | ReadBothWays:
-    """What is wrong with two zones that contradict each other."""
-    for old, new in ((one, other), (other, one)):
-        if old.first.precedes(new.write):
-            older = old.write if old.write.precedes(new.write) else old.first
-            return StaleRead(older, new.write, *_read_after(new, old))
-    (seen, first), (also_seen, second) = sorted(
-        (_read_after(one, other), _read_after(other, one)), key=lambda pair: pair[1].invoked_ns
-    )
-    return ReadBothWays(seen, first, first if first.precedes(second) else also_seen, second)
-
-
-def _read_after(seen: Zone, read: Zone) -> tuple[Operation, Operation]:
-    """An operation on the one value that had ended, its write if that serves, when the other was read."""
-    evidence = seen.write if seen.write.precedes(read.last) else seen.first
-    first = bisect_right(read.reads, evidence.ended_ns, key=lambda read: read.invoked_ns)
-    return evidence, read.reads[first]
-
-
 @dataclass(frozen=True, slots=True)
 class ReadBothWays:
     """Reads of two values of which either may be the newer one: written at once, or one without an answer."""
@@ -155,3 +134,22 @@ class ReadBothWays:
             again = f"{say.began(self.second)} although {say.had_ended(self.also_seen)}"
         told = f"{say.began(self.first)} although {say.had_ended(self.seen)}, and {again}"
         return violated(f"{told} (whichever of the two is newer, one of the reads is wrong)", *self.witness)
+
+
+def _found(one: Zone, other: Zone) -> StaleRead | ReadBothWays:
+    """What is wrong with two zones that contradict each other."""
+    for old, new in ((one, other), (other, one)):
+        if old.first.precedes(new.write):
+            older = old.write if old.write.precedes(new.write) else old.first
+            return StaleRead(older, new.write, *_read_after(new, old))
+    (seen, first), (also_seen, second) = sorted(
+        (_read_after(one, other), _read_after(other, one)), key=lambda pair: pair[1].invoked_ns
+    )
+    return ReadBothWays(seen, first, first if first.precedes(second) else also_seen, second)
+
+
+def _read_after(seen: Zone, read: Zone) -> tuple[Operation, Operation]:
+    """An operation on the one value that had ended, its write if that serves, when the other was read."""
+    evidence = seen.write if seen.write.precedes(read.last) else seen.first
+    first = bisect_right(read.reads, evidence.ended_ns, key=lambda read: read.invoked_ns)
+    return evidence, read.reads[first]

@@ -30,8 +30,6 @@ by itself: only a read that goes back and forth, or back to null, tells. An unkn
 any time after its invocation, so nothing that its process did later has to come after it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -57,6 +55,12 @@ Name: TypeAlias = Literal[
 
 BUDGET = 20_000  # steps of the search: about a second
 _LESS = 1_000  # steps for each part of a history that is tried as the witness
+
+
+@dataclass(frozen=True, slots=True)
+class _Judged:
+    outcome: Literal["held", "violated", "undecided"]
+    process: str = ""  # whose reads have no explanation, if each process has one of its own
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,12 +120,6 @@ class Model:
             if events.closure(pairs, events.reads_of(process)) is None:
                 return _Judged("violated", process)
         return _Judged("held")
-
-
-@dataclass(frozen=True, slots=True)
-class _Judged:
-    outcome: Literal["held", "violated", "undecided"]
-    process: str = ""  # whose reads have no explanation, if each process has one of its own
 
 
 def _recorded(events: NumberedEvents, versions: Versions) -> Iterator[tuple[int, int]]:

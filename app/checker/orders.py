@@ -22,12 +22,10 @@ passes of O(e n / 64) steps for n events and e pairs of them: of 6,000 operation
 second rule refutes no more than the first but where several processes read several keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
-from typing import Literal, TypeAlias
+from typing import Literal, Self, TypeAlias
 
 from app.checker.history import Operation, Value, answered_reads, writes
 
@@ -48,7 +46,7 @@ class NumberedEvents:
     readers: tuple[int, ...]  # of each event: all reads of what it wrote
 
     @classmethod
-    def of(cls, operations: Sequence[Operation]) -> NumberedEvents:
+    def of(cls, operations: Sequence[Operation]) -> Self:
         """Of operations in the order of their invocation, without those that didn't happen."""
         happened = list(_happened(operations))
         events = [*_unrecorded(happened), *happened]

@@ -1,7 +1,5 @@
 """Reading a history back. Its lines are input: checked field by field, refused with a message."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable

@@ -11,8 +11,6 @@ Given the order, an operation can't take effect before anything that stands befo
 anything that stands after it has ended. Every moment between is as good, so they are spread out, to be seen.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence

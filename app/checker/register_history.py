@@ -7,10 +7,9 @@ Of two values one is *older* if it was there before the other: an operation on i
 returned it, had ended before the other's write began. That is all that a clock outside can prove.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Self
 
 from app.checker.history import HistoryError, Operation, Value, answered_reads, writes
 from app.checker.verdict import Verdict, violated
@@ -26,7 +25,7 @@ class RegisterHistory:
     shown: Mapping[Value, Operation]  # of all operations on a value, which ended first
 
     @classmethod
-    def of(cls, operations: Sequence[Operation]) -> RegisterHistory:
+    def of(cls, operations: Sequence[Operation]) -> Self:
         """HistoryError if a value was written twice."""
         sources = sources_of(operations)
         reads = answered_reads(operations)
@@ -50,7 +49,7 @@ class RegisterHistory:
         """What shows that a write happened: its acknowledgement, or else the first to have read it."""
         return write if write.outcome == "ok" else self.shown[write.value]
 
-    def stale(self, read: Operation, seen: Operation) -> StaleRead:
+    def stale(self, read: Operation, seen: Operation) -> "StaleRead":
         """A read of a value that is older than the one that was seen, with the plainest evidence."""
         newer = self.sources[seen.value]
         written = self.sources[read.value]

@@ -5,8 +5,6 @@ replicas had settled, what they held last is what they ended with. Else app.chec
 values and by the clock alone.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

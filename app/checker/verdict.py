@@ -4,8 +4,6 @@ The sentences stand with what is judged: a register's in ``linearizability``, th
 ``guarantees``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Literal

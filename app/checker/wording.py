@@ -4,8 +4,6 @@ Times are seconds from the start of the history. An operation that comes first i
 end, one that comes after it with the moment of its beginning: so the two times prove the order.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """python -m app.checker.timeline HISTORY.jsonl OUT.html: a history's page, without running anything."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ and without < > &, so that no text can end the block; the scripts write it as te
 page's policy admits these scripts and this style sheet, by their digests, and nothing else at all.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import html

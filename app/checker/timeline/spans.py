@@ -4,8 +4,6 @@ The words are those of the demos' nemesis and of the laboratory (cut, slow, cras
 its number). A word that isn't known is still drawn: what begins something is whatever doesn't end anything.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
