@@ -256,7 +256,7 @@ def sources_of(pip: list[str]) -> dict[str, str]:
 def complaint(words: list[str], sources: dict[str, str] | None = None) -> list[str] | None:
     """None: it has ended well. Else the lines that it said, at least one. ``sources``: for pip."""
     own = {name: value for name, value in os.environ.items() if not name.startswith("PIP_")}
-    own |= {"PIP_CONFIG_FILE": os.devnull, "DEBIAN_FRONTEND": "noninteractive", **(sources or {})}
+    own.update(sources or {}, PIP_CONFIG_FILE=os.devnull, DEBIAN_FRONTEND="noninteractive")  # 3.8 has no |=
     done = subprocess.run(
         words, cwd=TOP, env=own, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False
     )
