@@ -15,6 +15,7 @@ from dataclasses import dataclass
 _NUMBER = re.compile(r"(?:\D*\s)?(\d+)")
 # Of the assignment: Moodle's worksheet has one, and Canvas puts each assignment's number behind its name.
 _GRADE = re.compile(r"Grade|.+ \(\d+\)")
+_KEPT = "surrogateescape"  # the bytes of another country's encoding come back as they were
 
 
 class NoSheetError(ValueError):
@@ -50,7 +51,7 @@ def filled(sheet: bytes, scores: Mapping[str, int], column: str | None) -> Fille
     line_end = "\r\n" if head.endswith("\r") else "\n"
     csv.writer(out, delimiter=separator, lineterminator=line_end).writerows(rows)
     absent = [" ".join(row[:2]) for number, row in found.items() if number and number not in scores]
-    return Filled(out.getvalue().encode(encoding), absent, sorted(scores.keys() - found.keys()))
+    return Filled(out.getvalue().encode(encoding, _KEPT), absent, sorted(scores.keys() - found.keys()))
 
 
 def _numbers(rows: Sequence[Sequence[str]], column: int) -> Iterable[str]:
@@ -73,5 +74,5 @@ def _decoded(sheet: bytes) -> tuple[str, str]:
         try:
             return sheet.decode("utf-8-sig"), "utf-8-sig" if marked else "utf-8"
         except UnicodeDecodeError:
-            return sheet.decode("cp1252", errors="replace"), "cp1252"
+            return sheet.decode("cp1252", _KEPT), "cp1252"
     return sheet.decode("utf-16"), "utf-16"

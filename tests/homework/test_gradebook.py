@@ -33,6 +33,12 @@ def test_a_sheet_comes_back_with_the_scores_as_it_was(sheet, row, encoding):
     assert (len(done.absent), "Two, Student" in done.absent[0], done.unknown) == (1, True, ["99"])
 
 
+def test_a_sheet_in_another_countrys_encoding_keeps_its_names():
+    sheet = MOODLE.replace("One", "Šťastný")  # cp1252 has no letter for the second byte
+    done = filled(sheet.encode("cp1250"), {"4711": 80}, None)
+    assert done.sheet.decode("cp1250") == sheet.replace("Submitted,", "Submitted,80")
+
+
 def test_a_sheet_in_another_language_is_told_its_column():
     sheet = MOODLE.replace("Grade,", "Bewertung,").replace("Participant", "Teilnehmer/in").replace(",", ";")
     with pytest.raises(NoSheetError, match="--column NAME: it has Identifier, "):
