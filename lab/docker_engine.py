@@ -277,7 +277,7 @@ def look() -> str:
     return "; ".join([f"a Docker engine, {'with' if there else 'which has yet to pull'} {image}", *notes])
 
 
-def start(count: int, say: Say, sleep: Sleep = time.sleep) -> Ensemble:
+def start(count: int, say: Say, sleep: Sleep) -> Ensemble:
     """Start `count` containers and wait until they form an ensemble; on failure, leave nothing behind."""
     image = os.environ.get("LAB_IMAGE", IMAGE)  # for a mirror, or another version
     run = f"{LABEL}-{uuid.uuid4().hex[:8]}"
@@ -327,18 +327,11 @@ def _server(
 
 
 def _environment(index: int, addresses: dict[int, str]) -> dict[str, str]:
-    """The official image's variables: the configuration of lab/java_backend.py in other words."""
+    """The official image's variables. It writes ZOO_CFG_EXTRA after its own defaults, and the last counts."""
     settings = {
         "ZOO_MY_ID": str(index),
-        "ZOO_TICK_TIME": str(ensemble.TICK_MS),
-        "ZOO_INIT_LIMIT": str(ensemble.INIT_LIMIT),
-        "ZOO_SYNC_LIMIT": str(ensemble.SYNC_LIMIT),
-        "ZOO_MAX_CLIENT_CNXNS": "0",
-        "ZOO_AUTOPURGE_PURGEINTERVAL": "0",
-        "ZOO_ADMINSERVER_ENABLED": "false",
-        "ZOO_4LW_COMMANDS_WHITELIST": "srvr",
         # A server that restarts while it is cut off has no address of its own to listen on: any will do.
-        "ZOO_CFG_EXTRA": f"maxSessionTimeout={ensemble.MAX_SESSION_TIMEOUT_MS} quorumListenOnAllIPs=true",
+        "ZOO_CFG_EXTRA": " ".join([*ensemble.CONFIGURATION, "quorumListenOnAllIPs=true"]),
         "SERVER_JVMFLAGS": " ".join(ensemble.JVM_FLAGS),
     }
     if len(addresses) > 1:

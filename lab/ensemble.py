@@ -15,12 +15,19 @@ from app.settings import split
 Sleep = Callable[[float], None]  # time.sleep, or one that raises after a signal
 Say = Callable[[str], None]
 
-# Short ticks, so that sessions of two seconds are allowed (the least is two ticks) ...
-TICK_MS = 250
-# ... and limits counted in ticks that forgive a busy two-core machine: ten seconds to join, three to lag.
-INIT_LIMIT = 40
-SYNC_LIMIT = 12
-MAX_SESSION_TIMEOUT_MS = 40_000
+# Lines of zoo.cfg, wherever the servers run.
+CONFIGURATION = (
+    # Short ticks, so that sessions of two seconds are allowed (the least is two ticks) ...
+    "tickTime=250",
+    # ... and limits counted in ticks that forgive a busy two-core machine: ten seconds to join, three to lag.
+    "initLimit=40",
+    "syncLimit=12",
+    "maxSessionTimeout=40000",
+    "maxClientCnxns=0",
+    "autopurge.purgeInterval=0",
+    "admin.enableServer=false",
+    "4lw.commands.whitelist=srvr",
+)
 
 # Small and quick to start: three of these share a laptop with a browser. The heap grows only when it must: a
 # server keeps its last 500 transactions in memory, and sixty of a mebibyte each had killed one with 160 MiB,

@@ -7,7 +7,6 @@ loopback to every vote (a fraction of a millisecond), and "the network" is gone 
 
 import signal
 import subprocess
-import time
 from collections.abc import Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -105,7 +104,7 @@ class JavaServer(Server):
         return "\n".join(text.splitlines()[-lines:])
 
 
-def start(count: int, say: Say, sleep: Sleep = time.sleep) -> Ensemble:
+def start(count: int, say: Say, sleep: Sleep) -> Ensemble:
     """Start `count` processes and wait until they form an ensemble; on failure, leave nothing behind."""
     install = find_or_install(say, sleep)
     for attempt in range(1, STARTS + 1):
@@ -155,21 +154,10 @@ def _views(ports: Mapping[int, Ports], relays: Relays) -> dict[int, list[str]]:
 
 def _furnish(server: JavaServer, ports: Ports, view: list[str]) -> None:
     """Its directory: configuration, number, how to log, and room for data."""
-    settings = {
-        "dataDir": "data",
-        "clientPort": ports.client,
-        "clientPortAddress": "127.0.0.1",
-        "tickTime": ensemble.TICK_MS,
-        "initLimit": ensemble.INIT_LIMIT,
-        "syncLimit": ensemble.SYNC_LIMIT,
-        "maxSessionTimeout": ensemble.MAX_SESSION_TIMEOUT_MS,
-        "maxClientCnxns": 0,
-        "admin.enableServer": "false",
-        "4lw.commands.whitelist": "srvr",
-    }
-    lines = [f"{name}={value}" for name, value in settings.items()]
+    own = ["dataDir=data", f"clientPort={ports.client}", "clientPortAddress=127.0.0.1"]
+    lines = [*own, *ensemble.CONFIGURATION, *(view if len(view) > 1 else [])]
     (server.directory / "data").mkdir(parents=True)
     (server.directory / "data" / "myid").write_text(f"{server.index}\n")
     (server.directory / "log4j.properties").write_text(LOG4J)
     (server.directory / "logback.xml").write_text(LOGBACK)
-    (server.directory / "zoo.cfg").write_text("\n".join([*lines, *(view if len(view) > 1 else []), ""]))
+    (server.directory / "zoo.cfg").write_text("\n".join([*lines, ""]))
