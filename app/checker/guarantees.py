@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Any, Literal, TypeAlias, get_args
 
-from app.checker.history import FaultEvent, History, Operation, answered_reads
+from app.checker.history import FaultEvent, History, Operation, answered_reads, effective
 from app.checker.linearizability import not_linearizable
 from app.checker.models import BUDGET, MODELS, Name, Versions, asked, broken, recorded_versions
 from app.checker.register_history import RegisterHistory, one_at_a_time, sources_of, unwritten_reads
@@ -144,11 +144,7 @@ def _complaint(
 def _shown(operations: Sequence[Operation]) -> int:
     """How many of them are known to have happened: the others, refused or never heard of, show nothing."""
     seen = {(read.key, read.value) for read in answered_reads(operations)}
-    return sum(
-        one.outcome == "ok"
-        or (one.op == "write" and one.outcome == "unknown" and (one.key, one.value) in seen)
-        for one in operations
-    )
+    return sum(one.outcome == "ok" or (one.key, one.value) in seen for one in effective(operations))
 
 
 def _finding(guarantee: Guarantee, asked: int, complaints: Sequence[Verdict], history: History) -> Finding:
@@ -185,7 +181,7 @@ def convergence(
     """
     changes: list[float] = [fault.at_ns for fault in faults]
     # an unknown write never ended, but once it has been read it can change nothing any more
-    changes += [register.evidence(write).ended_ns for write in register.happened()]
+    changes += [seen.ended_ns for seen in register.evidence()]
     quiet = max(changes, default=-math.inf) + quiet_s * 1e9
     ends = {read.process: read for read in register.reads}.values()
     late = [end for end in ends if end.invoked_ns >= quiet]
@@ -201,10 +197,10 @@ def _complaints(
         if one.value != other.value:
             yield violated(f"in the end {say.began(one)}, but {say.began(other)}", one, other)
     for end in late:
-        for write in register.happened():
-            if register.older(end.value, write.value):
-                stale = register.stale(end, register.evidence(write))
-                yield violated(f"in the end {stale.sentence(say)}", *stale.witness)
+        for seen in register.evidence():
+            if register.older(end.value, seen.value):
+                stale = register.stale(end, seen).verdict(say)
+                yield violated(f"in the end {stale.sentence}", *stale.witness)
     for end in early:
         soon = "its last read: too soon after the last change to tell"
         yield Verdict("in doubt", f"{say.began(end)}, {soon}", (end,))

@@ -116,10 +116,7 @@ class History:
     @classmethod
     def merged(cls, histories: Iterable[Self]) -> Self:
         """One history of several processes of a machine, which share its monotonic clock."""
-        entries: list[Operation | FaultEvent] = []
-        for history in histories:
-            entries += [*history.operations, *history.faults]
-        return cls.of(entries)
+        return cls.of(entry for history in histories for entry in history.operations + history.faults)
 
     @property
     def start_ns(self) -> int:
@@ -148,6 +145,11 @@ def writes(operations: Iterable[Operation], *outcomes: Outcome) -> list[Operatio
     """The writes that ended in one of these ways; all of them, if none is named."""
     found = [operation for operation in operations if operation.op == "write"]
     return [write for write in found if write.outcome in outcomes] if outcomes else found
+
+
+def effective(operations: Iterable[Operation]) -> list[Operation]:
+    """What took effect, and the unknown writes, which may have."""
+    return [one for one in operations if one.outcome == "ok" or (one.op, one.outcome) == ("write", "unknown")]
 
 
 class Pending:

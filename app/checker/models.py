@@ -31,10 +31,10 @@ any time after its invocation, so nothing that its process did later has to come
 """
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations, pairwise, product
-from typing import Literal, TypeAlias, get_args
+from typing import Literal, TypeAlias
 
 from app.checker.history import Action, Operation, Value, Version
 from app.checker.orders import NumberedEvents, Search
@@ -67,9 +67,9 @@ class _Judged:
 class Model:
     """What an explanation must keep, and how one says that there is none."""
 
-    pairs: frozenset[tuple[Action, Action]]
+    pairs: Collection[tuple[Action, Action]]
     order_for: Literal["all", "each"]
-    clocked: frozenset[Action]  # which operations come after all that had ended before they began
+    clocked: Collection[Action]  # which operations come after all that had ended before they began
     complaint: str
 
     def must(self, events: NumberedEvents, versions: Versions) -> Iterator[tuple[int, int]]:
@@ -133,23 +133,19 @@ def _recorded(events: NumberedEvents, versions: Versions) -> Iterator[tuple[int,
             yield from product(writes[older], writes[newer])
 
 
-def _only(earlier: Action, later: Action) -> frozenset[tuple[Action, Action]]:
-    return frozenset([(earlier, later)])
-
-
-_FOUR = frozenset(product(get_args(Action)[:2], repeat=2))
-_NONE, _WRITES, _ALL = frozenset[Action](), frozenset[Action](["write"]), frozenset[Action](["read", "write"])
+_BOTH: tuple[Action, ...] = ("read", "write")
+_FOUR = frozenset(product(_BOTH, _BOTH))
 _CAUSES = "no order that keeps causes before effects{} explains what {{process}} read"
 
 MODELS: Mapping[Name, Model] = {
-    "linearizable": Model(_FOUR, "all", _ALL, "no order that agrees with the clock explains what was read"),
-    "sequential": Model(_FOUR, "all", _NONE, "no single order explains what was read"),
-    "real-time causal": Model(_FOUR, "each", _WRITES, _CAUSES.format(" and agrees with the clock")),
-    "causal": Model(_FOUR, "each", _NONE, _CAUSES.format("")),
-    "monotonic reads": Model(_only("read", "read"), "each", _NONE, "it went back"),
-    "monotonic writes": Model(_only("write", "write"), "each", _NONE, "the order of the writes is another"),
-    "read your writes": Model(_only("write", "read"), "each", _NONE, "it missed a write of its own"),
-    "writes follow reads": Model(_only("read", "write"), "each", _NONE, "the order of the writes is another"),
+    "linearizable": Model(_FOUR, "all", _BOTH, "no order that agrees with the clock explains what was read"),
+    "sequential": Model(_FOUR, "all", [], "no single order explains what was read"),
+    "real-time causal": Model(_FOUR, "each", ["write"], _CAUSES.format(" and agrees with the clock")),
+    "causal": Model(_FOUR, "each", [], _CAUSES.format("")),
+    "monotonic reads": Model([("read", "read")], "each", [], "it went back"),
+    "monotonic writes": Model([("write", "write")], "each", [], "the order of the writes is another"),
+    "read your writes": Model([("write", "read")], "each", [], "it missed a write of its own"),
+    "writes follow reads": Model([("read", "write")], "each", [], "the order of the writes is another"),
 }
 
 

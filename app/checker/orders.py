@@ -27,7 +27,7 @@ from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from typing import Literal, Self, TypeAlias
 
-from app.checker.history import Operation, Value, answered_reads, writes
+from app.checker.history import Operation, Value, answered_reads, effective, writes
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class NumberedEvents:
     @classmethod
     def of(cls, operations: Sequence[Operation]) -> Self:
         """Of operations in the order of their invocation, without those that didn't happen."""
-        happened = list(_happened(operations))
+        happened = effective(operations)  # an unknown write that nobody read can always come last
         events = [*_unrecorded(happened), *happened]
         sessions: dict[str, list[int]] = {}
         for number, event in enumerate(happened, len(events) - len(happened)):
@@ -76,11 +76,8 @@ class NumberedEvents:
 
     def reads_of(self, process: str | None = None) -> int:
         """The reads of a process, or of all."""
-        chosen = 0
-        for number, event in enumerate(self.events):
-            if event.op == "read" and process in (None, event.process):
-                chosen |= 1 << number
-        return chosen
+        reads = ((number, event) for number, event in enumerate(self.events) if event.op == "read")
+        return sum(1 << number for number, read in reads if process in (None, read.process))
 
     def given(self) -> Iterator[tuple[int, int]]:
         """What comes before what in any order: a write before its reads, the initial value before all."""
@@ -139,13 +136,6 @@ def _latest(events: int, past: Sequence[int]) -> Iterator[int]:
         last = events.bit_length() - 1
         yield last
         events &= ~(past[last] | 1 << last)
-
-
-def _happened(operations: Sequence[Operation]) -> Iterator[Operation]:
-    """With the unknown writes: one that nobody read can always come last, as if it hadn't happened."""
-    for operation in operations:
-        if operation.outcome == "ok" or (operation.op, operation.outcome) == ("write", "unknown"):
-            yield operation
 
 
 def _unrecorded(operations: Sequence[Operation]) -> Iterator[Operation]:
@@ -228,6 +218,4 @@ def _lanes(events: NumberedEvents) -> Iterator[int]:
         lane = sum(1 << number for number in session if events.events[number].outcome == "ok")
         alone &= ~lane
         yield lane
-    while alone:
-        yield alone & -alone
-        alone &= alone - 1
+    yield from (1 << number for number in _members(alone))

@@ -59,26 +59,13 @@ def _by_value(operations: Sequence[Operation]) -> list[Operation]:
     """In an order that explains every read; there is one, and each value was written once."""
     zones = zones_of(RegisterHistory.of(operations))
     there = [zone for zone in zones if zone.write.outcome == "ok" or zone.reads]
-    ordered = [operation for zone in _in_order(there) for operation in (zone.write, *zone.reads)]
+    ordered = [operation for zone in sorted(there, key=_turn) for operation in (zone.write, *zone.reads)]
     return [operation for operation in ordered if not is_initial(operation)]
 
 
-def _in_order(zones: Sequence[Zone]) -> list[Zone]:
-    """One that contradicts no two of them, if there is one."""
-    by_end = iter(sorted(zones, key=lambda zone: zone.first.ended_ns))
-    by_beginning = iter(sorted(zones, key=lambda zone: zone.last.invoked_ns))
-    ordered: list[Zone] = []
-    taken: set[int] = set()
-    ending, beginning = next(by_end), next(by_beginning)
-    while len(ordered) < len(zones):
-        while id(ending) in taken:
-            ending = next(by_end)
-        while id(beginning) in taken:
-            beginning = next(by_beginning)
-        chosen = beginning if beginning.last.invoked_ns <= ending.first.ended_ns else ending
-        ordered.append(chosen)
-        taken.add(id(chosen))
-    return ordered
+def _turn(zone: Zone) -> tuple[float, bool]:
+    """Its last beginning or its first end, whichever comes first; at one moment a beginning does."""
+    return min((zone.last.invoked_ns, False), (zone.first.ended_ns, True))
 
 
 def _spread(ordered: Sequence[Operation]) -> dict[Operation, int]:

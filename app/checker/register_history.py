@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Self
 
-from app.checker.history import HistoryError, Operation, Value, answered_reads, writes
+from app.checker.history import History, HistoryError, Operation, Value, answered_reads, effective, writes
 from app.checker.verdict import Verdict, violated
 from app.checker.wording import Wording, quoted
 
@@ -39,15 +39,12 @@ class RegisterHistory:
         """Whether the clock proves that the one value was there before the other."""
         return self.shown[one].precedes(self.sources[other])
 
-    def happened(self) -> Iterator[Operation]:
-        """The writes that took effect for certain: acknowledged, or read by somebody."""
+    def evidence(self) -> Iterator[Operation]:
+        """Of each write that took effect for certain: its acknowledgement, or else the first to read it."""
         for value, write in self.sources.items():
-            if value is not None and (write.outcome == "ok" or self.shown[value].op == "read"):
-                yield write
-
-    def evidence(self, write: Operation) -> Operation:
-        """What shows that a write happened: its acknowledgement, or else the first to have read it."""
-        return write if write.outcome == "ok" else self.shown[write.value]
+            seen = write if write.outcome == "ok" else self.shown[value]
+            if value is not None and seen.outcome == "ok":
+                yield seen
 
     def stale(self, read: Operation, seen: Operation) -> "StaleRead":
         """A read of a value that is older than the one that was seen, with the plainest evidence."""
@@ -96,9 +93,7 @@ def one_at_a_time(operations: Iterable[Operation]) -> None:
     Nothing comes after an unknown write: its process went on while it was under way.
     """
     latest: dict[str, Operation] = {}
-    for operation in operations:
-        if operation.outcome != "ok" and (operation.op, operation.outcome) != ("write", "unknown"):
-            continue
+    for operation in effective(operations):
         before = latest.get(operation.process)
         if before is not None and operation.invoked_ns <= before.ended_ns:
             if operation.invoked_ns == before.ended_ns:
@@ -128,13 +123,10 @@ def unwritten_read(read: Operation, source: Operation | None, say: Wording) -> V
 
 def unwritten_reads(operations: Iterable[Operation], say: Wording) -> Iterator[Verdict]:
     """The reads, of whatever keys, that break every promise at all."""
-    operations = list(operations)
-    attempts = [*writes(operations, "refused"), *writes(operations, "ok", "unknown")]
-    sources = {(write.key, write.value): write for write in attempts}  # as of sources_of
-    for read in answered_reads(operations):
-        if read.value is not None and (
-            unwritten := unwritten_read(read, sources.get((read.key, read.value)), say)
-        ):
+    history = History.of(operations)
+    sources = {key: sources_of(group) for key, group in history.by_key().items()}
+    for read in answered_reads(history.operations):
+        if unwritten := unwritten_read(read, sources[read.key].get(read.value), say):
             yield unwritten
 
 
@@ -166,16 +158,13 @@ class StaleRead:
         """What it takes to follow: easiest with a completed write as evidence, few operations, early ones."""
         return self.seen.op == "read", len(self.witness), self.read.invoked_ns
 
-    def sentence(self, say: Wording) -> str:
+    def verdict(self, say: Wording) -> Verdict:
         value = quoted(self.read.value)
         if is_initial(self.older):
             why = f"{value} is the value before any write"
         else:
             why = f"{value} was older: {say.had_ended(self.older)}, before {say.began(self.newer)}"
-        return f"{say.began(self.read)} although {say.had_ended(self.seen)} ({why})"
-
-    def verdict(self, say: Wording) -> Verdict:
-        return violated(self.sentence(say), *self.witness)
+        return violated(f"{say.began(self.read)} although {say.had_ended(self.seen)} ({why})", *self.witness)
 
 
 def recent(operations: Sequence[Operation], most: int) -> list[Operation]:

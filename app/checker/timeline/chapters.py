@@ -140,15 +140,8 @@ def _lanes(chapter: Chapter, faults: Sequence[Span]) -> list[tuple[str, int]]:
     answering = {name for operation in chapter.history.operations for name in operation.answered_by}
     participants = hurt | answering | set(chapter.participants)
     clients = {operation.process for operation in chapter.history.operations} - participants
-    return [
-        (name, kind)
-        for kind, group in (
-            (_CLIENT, clients),
-            (_PARTICIPANT, participants),
-            (_SERVER, servers - participants),
-        )
-        for name in sorted(group - clients if kind else group, key=by_number)
-    ]
+    groups = {_CLIENT: clients, _PARTICIPANT: participants, _SERVER: servers - participants - clients}
+    return [(name, kind) for kind, group in groups.items() for name in sorted(group, key=by_number)]
 
 
 def _why(found: Explanation, verdict: Verdict) -> str:
