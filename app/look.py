@@ -26,11 +26,8 @@ def main(argv: Sequence[str]) -> int:
     path = given.rstrip("/") or "/"
     try:
         hosts = Settings.from_environment(os.environ).zk_hosts
-        client = zk.connect(hosts, session_timeout_s=_SESSION_S, deadline_s=PATIENCE_S)
-        try:
+        with zk.session(hosts, session_timeout_s=_SESSION_S, deadline_s=PATIENCE_S) as client:
             print(described(client, path))
-        finally:
-            zk.disconnect(client)
     except LessonError as error:
         print(f"app.look: {error}", file=sys.stderr)
         return 3

@@ -179,8 +179,7 @@ def _writable(name: str, text: str) -> Path:
     folder = Path(text)
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryFile(dir=folder):
-            pass
+        tempfile.TemporaryFile(dir=folder).close()
     except OSError as error:
         wrong = f"{name}: can't write to {folder} ({error.strerror})"
         raise BadSettingError(f"{wrong}: name a folder of this user's, or mount one") from error
@@ -190,8 +189,7 @@ def _writable(name: str, text: str) -> Path:
 def begin_log(default: str = "CRITICAL", style: str = "%(name)s: %(message)s") -> None:
     """Write the log to standard error, from the level that LOGLEVEL names. Raises BadSettingError."""
     level = os.environ.get("LOGLEVEL", default).upper()
-    known = logging.getLevelNamesMapping()
-    if level not in known:
+    if level not in logging.getLevelNamesMapping():
         raise BadSettingError(f"LOGLEVEL: {level!r} is no level; for example LOGLEVEL=INFO")
     logging.basicConfig(level=level, format=style)
 

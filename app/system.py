@@ -86,12 +86,10 @@ def container_bytes(process: Path = _PROCESS, root: Path = _ROOT) -> int | None:
         if controllers and "memory" not in controllers.split(","):
             continue
         top, name = (root / "memory", "memory.limit_in_bytes") if controllers else (root, "memory.max")
-        group = top / path.lstrip("/")
+        group = Path(path.lstrip("/"))
         for folder in (group, *group.parents):
-            if not folder.is_relative_to(top):
-                break
             with suppress(OSError):  # not mounted here
-                said = (folder / name).read_text(encoding="ascii").strip()
+                said = (top / folder / name).read_text(encoding="ascii").strip()
                 if said.isdecimal() and int(said) < _NO_LIMIT:
                     limits.append(int(said))
     return min(limits, default=None)
