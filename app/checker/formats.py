@@ -20,6 +20,8 @@ _ACTIONS: Mapping[object, Action] = {
     "read": "read", "get": "read", "write": "write", "put": "write", "cas": "cas"
 }  # fmt: skip
 _OUTCOMES: Mapping[object, Outcome] = {"ok": "ok", "fail": "refused", "info": "unknown"}
+# After brackets and comments: a map of EDN, or an object of JSON that has an "f".
+_OPERATIONS = re.compile(r'([\s\[(]|;.*\n)*((#[\w.]+\s*)?\{\s*:|\{(.*|[^{}]*)"f"\s*:)')
 _LINE = re.compile(r"(?:^|\s)(:?\w+)\s+:(invoke|ok|fail|info)\s+:([\w-]+)\s+(\S.*)")
 _PORCUPINE = re.compile(r"INFO\s+jepsen\.util\s+-\s")
 _A_LINE_NS = 1_000_000  # where there are no times
@@ -33,8 +35,8 @@ _DEEPEST = 50
 
 def read_any(text: str) -> tuple[str, History]:
     """Which format it is, "" for this project's own, and the history. HistoryError says what is wrong."""
-    first = text.lstrip()[:1000].partition("\n")[0]
-    if re.match(r'[\[(]?\s*(#[\w.]+\s*)?\{\s*:|\{.*"f"\s*:', first):
+    beginning = text.lstrip()[:1000]
+    if _OPERATIONS.match(beginning):
         return "operations as Jepsen's, in EDN or JSON", _history(_operations(edn(text)))
     lines = text.splitlines()
     told = [found.groups() for found in map(_LINE.search, lines) if found]
@@ -44,7 +46,7 @@ def read_any(text: str) -> tuple[str, History]:
         {"process": next(edn(who)), "type": kind, "f": f, "value": next(edn(value), None)}
         for who, kind, f, value in told
     )
-    if _PORCUPINE.match(first):
+    if _PORCUPINE.match(beginning):
         return "log lines as Porcupine's; each counts as 1 ms", _history(events, porcupine=True)
     return "log lines as Jepsen's; each counts as 1 ms", _history(events)
 

@@ -33,6 +33,9 @@ FILES = {
         for n, (who, kind, f, value) in enumerate(STEPS)
     ],
 }
+FILES["after a comment and a bracket"] = ["; a run", "[", *EDN, "]"]
+FILES["in one array"] = ["[" + ", ".join(FILES["in JSON"]) + "]"]
+FILES["a field a line"] = FILES["in one array"][0].replace(', "', ',|"').split("|")
 
 
 @pytest.mark.parametrize("lines", FILES.values(), ids=FILES)
