@@ -16,7 +16,7 @@ from app.checker.verdict import Verdict
 from app.checker.wording import counted
 from app.errors import BadSettingError
 from app.system import REPEATABLE, python_path
-from proof.mutants import TOP, Mutant, apply, catalogue, copy_of_the_tree
+from proof.mutants import FOLDER, TOP, Mutant, apply, catalogue, copy_of_the_tree
 
 CONTROL = "as it is"
 # Where the histories of the code as it is are left.
@@ -100,7 +100,7 @@ def chosen(names: Sequence[str] | None) -> list[Mutant]:
     known = catalogue()
     strange = {*(names or ())} - {name for one in known for name in _names(one)}
     if strange:
-        raise BadSettingError(f"there is no mutant {min(strange)!r}: proof/mutants has them all")
+        raise BadSettingError(f"there is no mutant {min(strange)!r}: {FOLDER} has them all")
     wanted = [one for one in known if not names or _names(one) & {*names}]
     # A world's code as it is: with the same seeds and the same judges nothing may be found. An empty patch.
     worlds = {one.world for one in wanted}
