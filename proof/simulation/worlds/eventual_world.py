@@ -8,6 +8,7 @@ practically never.
 
 import itertools
 import json
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
@@ -367,8 +368,8 @@ def play(script: Script) -> Played:
     for nemesis in nemeses:
         nemesis.stop()
     untrue = _settle(cast, copies, publishers)
-    verdicts = _judged(cast, stage.recorder.history(), untrue)
-    return stage.played(verdicts, len(publishers))
+    stage.recorder.refusals = Counter(NoAnswerInTime=stage.recorder.refusals.total())  # its one reason
+    return stage.played(_judged(cast, stage.recorder.history(), untrue), len(publishers))
 
 
 def _begin(cast: Cast) -> None:

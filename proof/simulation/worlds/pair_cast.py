@@ -53,7 +53,10 @@ class Life(OnALine):
 
     def _run(self, name: str, ack_timeout_s: float, on_step: Callable[..., None]) -> None:
         self.client.start_async().wait()
-        disk = Disk(FOLDER, files=self._files)
+        disk = None
+        while disk is None:  # a process that its failing disk ends at once is started again
+            with suppress(OSError):
+                disk = Disk(FOLDER, files=self._files)
         machine = "alone" if name == "node-2" else "shared"  # the others are as near as two processes can be
         self.member = Member(
             self.client, name, disk, machine=machine, ack_timeout_s=ack_timeout_s, on_step=on_step
