@@ -428,6 +428,12 @@ def test_pods_spread_where_they_can_and_start_where_they_can_not(app, zookeeper)
     assert set(apart) == {"preferredDuringSchedulingIgnoredDuringExecution"}
 
 
+def test_a_silent_node_loses_its_workers_at_once_and_keeps_its_server(app, zookeeper):
+    silent = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
+    assert pod(app)["tolerations"] == [silent | {"tolerationSeconds": 0}]
+    assert pod(zookeeper)["tolerations"] == [silent]
+
+
 @pytest.mark.parametrize("name", ["zookeeper", "zk-app"])
 def test_one_pod_of_each_kind_may_be_drained_at_a_time(objects, name):
     budget = find(objects, "PodDisruptionBudget", name)["spec"]

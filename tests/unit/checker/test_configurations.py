@@ -1,10 +1,13 @@
 """Registers whose values come again or are compared, beside a search of every order."""
 
+import os
 import random
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from app.checker.command_line import read_file
 from app.checker.guarantees import judge_all
 from app.checker.history import History, HistoryError
 from app.checker.linearizability import check_register, check_registers
@@ -81,6 +84,18 @@ def test_the_verdict_is_that_of_every_order_tried_and_the_few_that_are_named_hav
 @pytest.mark.whole
 def test_so_it_is_in_fifty_thousand():
     assert agrees_with_every_order(range(400, 25_400)) > 5_000
+
+
+@pytest.mark.skipif("ETCD_HISTORIES" not in os.environ, reason="ETCD_HISTORIES names no folder of histories")
+def test_what_jepsen_recorded_of_etcd_has_the_known_answers_and_the_few_that_are_named_have_no_order():
+    """Porcupine's test_data/jepsen, with an answers.txt of lines such as "etcd_000.log not linearizable"."""
+    folder = Path(os.environ["ETCD_HISTORIES"])
+    answers = dict(line.split(" ", 1) for line in (folder / "answers.txt").read_text().splitlines())
+    assert answers
+    for name, answer in answers.items():
+        verdict = check_registers(read_file(str(folder / name))[1])
+        assert verdict.outcome == {"linearizable": "held", "not linearizable": "violated"}[answer], name
+        assert verdict.outcome == "held" or not is_linearizable(verdict.witness), name
 
 
 def test_thousands_of_operations_are_decided_and_a_stale_read_among_them_is_told_with_its_reason():
