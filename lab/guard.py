@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Self
 
@@ -53,8 +54,22 @@ class GuardedDirectory:
     def __exit__(self, *exc: object) -> None:
         self._guard.communicate(timeout=60)
 
-    def watch(self, pid: int) -> None:
-        self._tell(f"watch {pid}")
+    def start(
+        self, command: Sequence[str], log: Path, cwd: Path, env: Mapping[str, str] | None = None
+    ) -> subprocess.Popen[bytes]:
+        """A guarded process, in a session of its own. It writes to ``log``: our output is for JSON."""
+        with log.open("ab") as said:
+            process = subprocess.Popen(
+                command,
+                cwd=cwd,
+                env=env,
+                stdin=subprocess.DEVNULL,
+                stdout=said,
+                stderr=said,
+                start_new_session=True,
+            )
+        self._tell(f"watch {process.pid}")
+        return process
 
     def forget(self, pid: int) -> None:
         """It has ended and its number may be given to another."""

@@ -71,24 +71,16 @@ class JavaServer(Server):
     def end(self, signum: signal.Signals) -> None:
         if self._process is not None:
             end(self._process, signum, signal.SIGKILL, within_s=END_S)
-            self.pid = None
+            self._den.forget(self._process.pid)
+            self._process = self.pid = None
 
     def restart(self) -> None:
         if self._process is not None:
             if not self.ended():
                 return
             self._den.forget(self._process.pid)
-        with (self.directory / "server.log").open("ab") as log:
-            self._process = subprocess.Popen(
-                self._command,
-                cwd=self.directory,
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-            )
+        self._process = self._den.start(self._command, self.directory / "server.log", self.directory)
         self.pid = self._process.pid
-        self._den.watch(self.pid)
 
     def partition(self) -> None:
         self._relays.cut(self.index)

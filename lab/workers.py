@@ -23,8 +23,8 @@ from app.system import python_path
 from lab.ensemble import Say, free_ports
 from lab.guard import GuardedDirectory
 from lab.interrupts import ended
+from lab.weeks import TOP
 
-TOP = Path(__file__).resolve().parent.parent
 COMMAND = (sys.executable, "-m", "app")
 FULL_CLUSTER = 5  # the course's cluster: with fewer live workers an upload is refused
 LEAST_CLUSTER = 3  # a job's quorum object needs so many
@@ -97,19 +97,9 @@ class LabPod:
     def start(self, command: Sequence[str]) -> None:
         self.backup_dir.mkdir(parents=True, exist_ok=True)
         try:
-            with self.log.open("ab") as log:
-                self._process = subprocess.Popen(
-                    command,
-                    cwd=TOP,
-                    env=self._environment,
-                    stdin=subprocess.DEVNULL,
-                    stdout=log,  # ours is for one line of JSON
-                    stderr=log,
-                    start_new_session=True,
-                )
+            self._process = self._den.start(command, self.log, TOP, self._environment)
         except OSError as exc:
             raise WorkersError(f"{self.pod}: {command[0]} can't be started: {exc.strerror}") from exc
-        self._den.watch(self._process.pid)
 
     def ended(self) -> str | None:
         """How its process has ended, in words, once after each end; else None."""
