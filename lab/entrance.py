@@ -19,17 +19,17 @@ class Forwarder:
 
     Who leads is for others to find out: they call `point_to`. Connections to a former master are broken after
     a moment of grace, because a process that is stopped (not dead) would never answer its clients.
-    ``looks``: for others, at all addresses of this machine; they can change nothing.
     """
 
-    def __init__(self, port: int, *, looks: bool = False) -> None:
+    def __init__(self, port: int) -> None:
         self.port = port
-        self._route = Route(None, WAIT_FOR_MASTER_S, looks=looks)
+        self._route = Route(None, WAIT_FOR_MASTER_S)
         self._route.whole.set()
+        self._looks = Route(None, WAIT_FOR_MASTER_S, whole=self._route.whole, looks=True)
 
     def __enter__(self) -> Self:
         """Listen on the port, or on the next one that is free. Raises OSError where there is none."""
-        listeners = near(self.port, _at_all_addresses if self._route.looks else at_loopback)
+        listeners = near(self.port)
         self._proxy = Proxy()
         for listener in listeners:
             self._proxy.serve(listener, self._route)
@@ -39,10 +39,16 @@ class Forwarder:
     def __exit__(self, *exc: object) -> None:
         self._proxy.close()
 
+    def share(self) -> int:
+        """A second port: for others, at all addresses of this machine; they can change nothing."""
+        (listener,) = near(self.port, _at_all_addresses)
+        self._proxy.serve(listener, self._looks)
+        return self._looks.port
+
     def point_to(self, port: int | None) -> None:
         """From now on this is the master's port; None: none leads, clients wait. Any thread may call."""
         if port != self._route.target:
-            self._route.target = port
+            self._route.target = self._looks.target = port
             loop = self._proxy.loop
             with suppress(RuntimeError):  # it has ended
                 loop.call_soon_threadsafe(loop.call_later, GRACE_S, self._break_all_but_to, port)

@@ -13,8 +13,8 @@ import re
 import signal
 import subprocess
 import time
-from collections.abc import Collection, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Collection
+from contextlib import closing, suppress
 from typing import Any
 
 from app import place
@@ -60,13 +60,11 @@ class Tunnel:
         self.pod = pod
         command = [*kubectl(context), "port-forward", "--address", "127.0.0.1", f"pod/{pod}", f":{PORT}"]
         self._process = subprocess.Popen(
-            command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+            command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
         )
         assert self._process.stdout is not None
-        assert self._process.stderr is not None
         # It says something of every connection; the first lines have the port.
         self._output = OutputReader(self._process.stdout, keep=10)
-        OutputReader(self._process.stderr, keep=0)
         try:
             interrupts.until(lambda: self._port() or not self.open, TUNNEL_S, 0.05)
             self.port = self._port() if self.open else None  # None: the pod may be gone
@@ -86,11 +84,11 @@ class Tunnel:
 
 
 class Guide:
-    """Keeps these ports pointed at the master, and prints which pod that is."""
+    """Keeps the forwarder pointed at the master, and prints which pod that is."""
 
-    def __init__(self, context: str, ports: Sequence[Forwarder], interrupts: Interrupts) -> None:
+    def __init__(self, context: str, forwarder: Forwarder, interrupts: Interrupts) -> None:
         self._context = context
-        self._ports = ports
+        self._forwarder = forwarder
         self._interrupts = interrupts
         self._tunnel: Tunnel | None = None
         self._masters: set[str] = set()
@@ -113,7 +111,7 @@ class Guide:
             self._lead_to(wanted)
 
     def close(self) -> None:
-        self._point_to(None)
+        self._forwarder.point_to(None)
         if self._tunnel:
             self._tunnel.close()
             self._tunnel = None
@@ -129,12 +127,8 @@ class Guide:
             tunnel.close()
             return
         self._tunnel = tunnel
-        self._point_to(tunnel.port)
+        self._forwarder.point_to(tunnel.port)
         print_to_stderr(f"{pod} leads")
-
-    def _point_to(self, port: int | None) -> None:
-        for one in self._ports:
-            one.point_to(port)
 
     def _look(self) -> dict[str, Any] | None:
         said = run([*kubectl(self._context), "get", "pods", "-l", SELECTOR, "-o", "json"], self._interrupts)
@@ -166,11 +160,11 @@ def page(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     if said.status != 0:
         remedy = f"{place.command('deploy')} (kind, Docker Desktop: docs/kubernetes.md)"
         raise ClusterError(f"nothing is deployed on {context} ({said.last_line}): {remedy}")
-    with ExitStack() as stack:
-        forwarder = stack.enter_context(entrance(arguments.port, ClusterError))
-        shared = stack.enter_context(Forwarder(forwarder.port, looks=True)) if arguments.share else None
-        guide = Guide(context, [forwarder, shared] if shared else [forwarder], interrupts)
-        stack.callback(guide.close)
+    with (
+        entrance(arguments.port, ClusterError) as forwarder,
+        closing(Guide(context, forwarder, interrupts)) as guide,
+    ):
+        for_class = class_urls(forwarder.share(), os.environ) if arguments.share else []
         if not guide.tend():
             print_to_stderr(f"no pod leads yet: waiting (at most {FIRST_MASTER_S:g} s)")
             if not interrupts.until(guide.tend, FIRST_MASTER_S, LOOK_SOON_S):
@@ -182,7 +176,7 @@ def page(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
         print(
             f"The page, always the master's:  http://localhost:{forwarder.port}   (until Ctrl-C)", flush=True
         )
-        for url in class_urls(shared.port, os.environ) if shared else ():
+        for url in for_class:
             print(
                 f"For the class, to look and vote:  {url}\n{'' if '<' in url else in_blocks(url)}", flush=True
             )

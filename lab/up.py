@@ -151,7 +151,7 @@ class Laboratory:
     forwarder: Forwarder
     leadership: Leadership
     workers: Workers
-    shared: Forwarder | None  # where a class looks on, and its addresses
+    class_port: int | None  # where a class looks on, and its addresses
     for_class: list[str]
     _leader: str | None = None  # the last one that was announced
 
@@ -218,8 +218,8 @@ def _cluster(
     zk_hosts = ensemble.hosts if ensemble else os.environ["ZK_HOSTS"]
     with ExitStack() as stack:
         forwarder = stack.enter_context(entrance(arguments.port, WorkersError))
-        shared = stack.enter_context(Forwarder(forwarder.port, looks=True)) if arguments.share else None
-        for_class = class_urls(shared.port, os.environ) if shared else []
+        class_port = forwarder.share() if arguments.share else None
+        for_class = class_urls(class_port, os.environ) if class_port else []
         den = stack.enter_context(GuardedDirectory())
         workers = Workers(
             arguments.workers,
@@ -228,21 +228,17 @@ def _cluster(
             print_to_stderr,
             arguments.restart,
             classroom=True,
-            known_as=names([one.port for one in (forwarder, shared) if one], os.environ)
+            known_as=names(filter(None, (forwarder.port, class_port)), os.environ)
             | {"CLASS_URL": next((url for url in for_class if "<" not in url), "")},
         )
-
-        def lead_to(pod: str | None) -> None:
-            for one in filter(None, (forwarder, shared)):
-                one.point_to(workers.port_of(pod))
-
-        leadership = stack.enter_context(Leadership(zk_hosts, lead_to))
+        leadership = Leadership(zk_hosts, lambda pod: forwarder.point_to(workers.port_of(pod)))
+        stack.enter_context(leadership)
         if not interrupts.until(lambda: leadership.connected, ZOOKEEPER_S):
             raise EnsembleError(f"no reply from {zk_hosts} within {ZOOKEEPER_S:g} s")
         if ensemble is None:
             leadership.be_alone(0, interrupts)
         stack.enter_context(workers)
-        yield Laboratory(zk_hosts, den.path, forwarder, leadership, workers, shared, for_class)
+        yield Laboratory(zk_hosts, den.path, forwarder, leadership, workers, class_port, for_class)
 
 
 def _as_json(cluster: Laboratory, ensemble: Ensemble | None) -> str:
@@ -259,18 +255,19 @@ def _as_json(cluster: Laboratory, ensemble: Ensemble | None) -> str:
         "workers": workers,
         "shared_dir": str(cluster.workers.shared_dir),
     }
-    return json.dumps(whole | ({"shared": cluster.for_class} if cluster.shared else {}))
+    return json.dumps(whole | ({"shared": cluster.for_class} if cluster.class_port else {}))
 
 
 def _as_text(cluster: Laboratory) -> str:
     roles = {cluster.leadership.epoch.backup: "backup", cluster.leadership.leader(): "master"}
     master = cluster.workers.named(cluster.leadership.leader())
+    class_port = cluster.class_port
     return "\n".join(
         [
             f"The page, always the master's:  {cluster.url}",
             *directions(cluster.forwarder.port, os.environ),
             *(f"For the class, to look and vote: {url}" for url in cluster.for_class),
-            *(within_windows(cluster.shared.port, platform.release(), wsl_network) if cluster.shared else ()),
+            *(within_windows(class_port, platform.release(), wsl_network) if class_port else ()),
             *(
                 f"  {w.pod:<10} pid {w.pid:<8} {w.url}  {roles.get(w.pod, '')}".rstrip()
                 for w in cluster.workers.all

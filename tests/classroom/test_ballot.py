@@ -21,10 +21,10 @@ PHONES = 300
 @pytest.fixture
 def for_the_class(cluster):
     """The second address of ``make lab OPTIONS=--share``: one can look there, and vote."""
-    forwarder = Forwarder(0, looks=True)
+    forwarder = Forwarder(0)
     leads = Leadership(cluster.hosts, lambda pod: forwarder.point_to(cluster.workers.port_of(pod)))
     with forwarder, leads:
-        yield f"http://127.0.0.1:{forwarder.port}"
+        yield f"http://127.0.0.1:{forwarder.share()}"
 
 
 async def phone(client, url, number, ballot):

@@ -37,9 +37,9 @@ def worker():
 
 def asked(worker, request):
     """What whoever looks on is answered."""
-    with Forwarder(0, looks=True) as shared:
-        shared.point_to(worker[0])
-        with socket.create_connection(("127.0.0.1", shared.port), timeout=PATIENCE_S) as client:
+    with Forwarder(0) as forwarder:
+        forwarder.point_to(worker[0])
+        with socket.create_connection(("127.0.0.1", forwarder.share()), timeout=PATIENCE_S) as client:
             client.sendall(request)
             return b"".join(iter(lambda: client.recv(1 << 16), b""))
 
