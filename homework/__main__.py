@@ -195,9 +195,8 @@ def with_a_pencil(name: str, file: Path, den: Path = TOP) -> list[str]:
     return heard + [ending] * (len(functions_of(name)) - len(heard))
 
 
-def end(number: int, frame: object) -> NoReturn:
+def end(*_: object) -> NoReturn:
     """A signal is an exception here: what was started ends with us. A second one doesn't cut that short."""
-    del number, frame
     for one in (signal.SIGINT, signal.SIGTERM):
         signal.signal(one, signal.SIG_IGN)
     raise KeyboardInterrupt

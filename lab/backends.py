@@ -127,8 +127,7 @@ def start_ensemble(
             continue
         # What, not why: that matters where no way works, and to who asks `look`.
         instead = "".join(f" ({': '.join(reason.split(': ')[:2])})" for reason in reasons)
-        place = f"{ensemble.place} on {ensemble.hosts}"
-        say(f"{noun} in {place}{instead}")
+        say(f"{noun} in {ensemble.place} on {ensemble.hosts}{instead}")
         return ensemble
     raise UnavailableError("; ".join(reasons))
 

@@ -9,7 +9,6 @@ import json
 import os
 import re
 import uuid
-from pathlib import Path
 
 from app import place
 from lab.console import print_to_stderr
@@ -25,8 +24,8 @@ from lab.kubectl import (
     on_node,
     run,
 )
+from lab.weeks import TOP
 
-TOP = Path(__file__).resolve().parent.parent
 MANIFESTS = TOP / "k8s"
 IMAGE = "zk-app:latest"
 MEMORY_MIB, SMALL_MEMORY_MIB = 4096, 3072

@@ -19,6 +19,7 @@ from app.system import IS_POSIX, REPEATABLE
 from homework import grading
 from homework.grading import Assignment
 from lab.demos import VERDICTS
+from lab.interrupts import ended
 from lab.weeks import inside, parts
 from proof.mutants import TOP, Mutant, copy_of_the_tree
 from proof.power.trial import simulated
@@ -67,13 +68,10 @@ def apart(*words: str, den: Path, within_s: float) -> tuple[int | None, str]:
             stdin=subprocess.DEVNULL, stdout=said, stderr=subprocess.STDOUT, start_new_session=True,
         ) as process:  # fmt: skip
             try:
-                with suppress(subprocess.TimeoutExpired):
-                    process.wait(within_s)
-                status = process.poll()
+                status = process.returncode if ended(process, within_s) else None
             finally:  # killed at once, a demo would leave its servers' clients behind
                 process.terminate()
-                with suppress(subprocess.TimeoutExpired):
-                    process.wait(_END_S)
+                ended(process, _END_S)
                 with suppress(ProcessLookupError, PermissionError):  # all of them have gone
                     os.killpg(process.pid, signal.SIGKILL) if IS_POSIX else process.kill()
         said.seek(0)
