@@ -87,7 +87,7 @@ def take(studio: Studio) -> None:
         page = studio.open(size, scheme)
         page.click("#sample-picture")
         has(page, "#said", "stored on two disks")
-        has(page, "#job-state", "Done")
+        has(page, "#ended", "Done")
         page.wait_for_timeout(1500)
         shoot(page, name, whole=name == "phone")
         page.close()
