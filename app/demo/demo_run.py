@@ -25,7 +25,7 @@ from app.demo.options import STANDARD_OUTPUT, Options, parse
 from app.demo.pod_client import GuestPods, choose_pods
 from app.demo.recording import NOT_A_RESULT
 from app.demo.stage import LOST_AFTER_S, CannotGoOn, Group, Stage, first_line
-from app.demo.story import INTERRUPTED, UNREACHABLE, USAGE, Interrupted, Story, conclude, heard_or_not
+from app.demo.story import INTERRUPTED, UNREACHABLE, USAGE, Interrupted, Story, conclude, heard_or_not, whole
 from app.demo.waiting import PATIENCE_S
 from app.errors import BadSettingError, Unreachable, Unreadable
 from app.place import command, in_a_pod
@@ -256,7 +256,7 @@ class DemoRun:
             self._story.note(draw(self._stage, options.timeline, program, guarantee, self._verdicts, verdict))
         if verdict.outcome == "held" and judged.operations and self._demo.world and not in_a_pod():
             harder = command("simulate", f"--world {self._demo.world}")
-            self._story.note(f"One run proves little. Hundreds: {harder}")
+            self._story.note(f"One run proves little. Hundreds: {whole(harder)}")
         return conclude(self._story, options, (name, guarantee), (verdict, notes), judged, names)
 
 

@@ -1,7 +1,5 @@
 """``--timeline``: the run as one HTML page, written at its end whatever the verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
@@ -10,6 +8,7 @@ from app.checker.history import HistoryError
 from app.checker.timeline import Chapter, page
 from app.checker.verdict import Verdict
 from app.demo.stage import Stage
+from app.demo.story import whole
 from app.errors import BadSettingError
 
 _TITLES = {"notes": "The notes' listing", "full": "The full protocol"}
@@ -56,4 +55,4 @@ def draw(
         file.write_text(page(title, chapters), encoding="utf-8", newline="\n")
     except (OSError, HistoryError) as error:
         return f"timeline: {file} could not be written: {error}"
-    return f"timeline: {file.resolve()} (open it in a browser)"
+    return f"timeline: {whole(str(file.resolve()))} (open it in a browser)"

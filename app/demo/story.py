@@ -17,7 +17,8 @@ import eventlet
 from eventlet import hubs
 from rich.console import Console, Group
 from rich.live import Live
-from rich.table import Table
+from rich.padding import Padding
+from rich.table import Column, Table
 from rich.text import Text
 
 from app.checker.history import History
@@ -31,6 +32,7 @@ from app.system import forget_typed_ahead
 
 # A projector's terminal; an act stays under twenty lines of this.
 WIDTH, _NARROWEST = 80, 20
+_GLUE = "\0"  # stands for a space at which no line breaks
 _STYLE = {"held": "bold green", "violated": "bold red", "in doubt": "bold yellow"}
 
 
@@ -66,14 +68,14 @@ class Story:
     def begin(self) -> None:
         """The first line, where one is needed."""
         if self._simulated:
-            self._print("simulated: no servers, one process, virtual time")
+            self._fitted("simulated: no servers, one process, virtual time")
 
     def act(self, title: str, scene: str | None = None) -> None:
         """Begin an act; ends the one before. ``scene``: the question, for who steps through."""
         self.pause()
         self._acts += 1
         self._print("")
-        self._print(f"Act {self._acts}: {title}", "bold")
+        self._fitted(f"Act {self._acts}: {title}", "bold")
         if scene is not None and self._step:
             if (asked := SCENES.get(scene)) is None:
                 raise BadSettingError(f"questions.toml has no [{scene}]")
@@ -94,6 +96,11 @@ class Story:
             line, self._width - 1, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
         )
 
+    def _fitted(self, line: str, style: str = "") -> None:
+        """One line; only a narrow terminal gets it in several."""
+        for part in self._wrapped(line, "  ") if self._width < WIDTH else [line]:
+            self._print(part.replace(_GLUE, " "), style)
+
     def verdict_of(self, verdict: Verdict) -> None:
         """What the checker says about one act; the evidence, if there is some, on lines of its own."""
         headline, evidence = in_two(verdict)
@@ -104,6 +111,13 @@ class Story:
     def table(self, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
         """Columns, aligned. Without rules: they would take the lines that an act's question needs."""
         widths = [max(len(line[column]) for line in [header, *rows]) for column in range(len(header))]
+        if self._width < min(WIDTH, 2 + sum(2 + width for width in widths)) and not self._silent:
+            # Too wide for a narrow terminal: its cells wrap, each in its own column.
+            table = Table(*(Column(Text(name), overflow="fold") for name in header), box=None, pad_edge=False)
+            for row in rows:
+                table.add_row(*map(Text, row))
+            self._console.print(Padding.indent(table, 4))
+            return
         for style, line in [("bold", header), *(("", row) for row in rows)]:
             cells = (cell.ljust(width) for cell, width in zip(line, widths, strict=True))
             self._print(f"    {'  '.join(cells)}".rstrip(), style)
@@ -151,7 +165,7 @@ class Story:
         if not self._step or self._acts == 0:
             return
         if look and not self._simulated:
-            self._print(f"  look, in another terminal: {look_at(look, os.environ)}")
+            self._fitted(f"  look, in another terminal: {whole(look_at(look, os.environ))}")
         self._wait()
         for reason in self._why:
             self.say(reason, "cyan")
@@ -175,7 +189,7 @@ class Story:
     def note(self, line: str, style: str = "") -> None:
         """A line before the verdict: about the notes' version, or the run's page."""
         self._print("")
-        self._print(line, style)
+        self._fitted(line, style)
 
     def verdict(self, verdict: Verdict, notes: Verdict | None = None) -> None:
         """The last lines. Each is one for a program; who reads on a terminal gets whole words."""
@@ -209,6 +223,11 @@ def heard_or_not(out: TextIO) -> Iterator[None]:
         yield
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), out.fileno())
+
+
+def whole(words: str) -> str:
+    """For a note: a command or a path, which is copied, and so stays on one line."""
+    return words.replace(" ", _GLUE)
 
 
 def in_two(verdict: Verdict) -> tuple[str, str]:

@@ -16,7 +16,7 @@ import pytest
 import demo_hard_quorum
 from app.checker.verdict import Verdict
 from app.demo.demo_run import start_over
-from app.demo.story import Story
+from app.demo.story import Story, whole
 from app.errors import BadSettingError
 from tests.commands import ended, python
 from tests.conftest import eventually
@@ -95,6 +95,20 @@ def test_on_a_terminal_a_verdict_breaks_between_words():
         lines = screen.read(9_000).decode().splitlines()
     assert max(map(len, lines)) < 80
     assert " ".join(lines) == f"VERDICT held: {sentence}"
+
+
+def test_in_a_narrow_terminal_all_wraps_but_a_command(monkeypatch):
+    words, command = "alpha beta " * 6, "make it " * 8
+    monkeypatch.setattr("os.get_terminal_size", lambda descriptor: os.terminal_size((50, 24)))
+    screen = Mock(wraps=io.StringIO(), isatty=lambda: True, fileno=lambda: 1, encoding="utf-8")
+    story = Story(screen, silent=False, color=False, step=False)
+    story.act(words)
+    story.table(("who", "what"), [("ada", words)])
+    story.note(f"{words}{whole(command)}")
+    *lines, last = screen.getvalue().splitlines()
+    assert max(map(len, lines)) <= 50
+    assert " ".join(lines).split().count("alpha") == 18
+    assert last == f"  {command}"
 
 
 def test_each_step_asks_first_waits_then_shows_waits_and_says_why():
