@@ -39,9 +39,12 @@ class Forwarder:
     def __exit__(self, *exc: object) -> None:
         self._proxy.close()
 
-    def share(self) -> int:
+    def share(self, error: type[Exception] = OSError) -> int:
         """A second port: for others, at all addresses of this machine; they can change nothing."""
-        (listener,) = near(self.port, _at_all_addresses)
+        try:
+            (listener,) = near(self.port, _at_all_addresses)
+        except OSError as exc:
+            raise error(f"no port for the class after {self.port}: {exc.strerror}; try --port 0") from exc
         self._proxy.serve(listener, self._looks)
         return self._looks.port
 

@@ -164,7 +164,7 @@ def page(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
         entrance(arguments.port, ClusterError) as forwarder,
         closing(Guide(context, forwarder, interrupts)) as guide,
     ):
-        for_class = class_urls(forwarder.share(), os.environ) if arguments.share else []
+        for_class = class_urls(forwarder.share(ClusterError), os.environ) if arguments.share else []
         if not guide.tend():
             print_to_stderr(f"no pod leads yet: waiting (at most {FIRST_MASTER_S:g} s)")
             if not interrupts.until(guide.tend, FIRST_MASTER_S, LOOK_SOON_S):

@@ -218,7 +218,7 @@ def _cluster(
     zk_hosts = ensemble.hosts if ensemble else os.environ["ZK_HOSTS"]
     with ExitStack() as stack:
         forwarder = stack.enter_context(entrance(arguments.port, WorkersError))
-        class_port = forwarder.share() if arguments.share else None
+        class_port = forwarder.share(WorkersError) if arguments.share else None
         for_class = class_urls(class_port, os.environ) if class_port else []
         den = stack.enter_context(GuardedDirectory())
         workers = Workers(

@@ -46,6 +46,7 @@ def filled(sheet: bytes, scores: Mapping[str, int], column: str | None) -> Fille
         raise NoSheetError("none of these students is in it: is it this course's?")
     for number, row in found.items():
         if number in scores:
+            row += [""] * (at + 1 - len(row))  # a spreadsheet may leave out the empty cells at its end
             row[at] = str(scores[number])
     out = io.StringIO()
     line_end = "\r\n" if head.endswith("\r") else "\n"

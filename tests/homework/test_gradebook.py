@@ -33,6 +33,11 @@ def test_a_sheet_comes_back_with_the_scores_as_it_was(sheet, row, encoding):
     assert (len(done.absent), "Two, Student" in done.absent[0], done.unknown) == (1, True, ["99"])
 
 
+def test_a_row_that_ends_before_the_scores_column_gets_its_score():
+    done = filled(MOODLE.replace(",Submitted,,100.00", "").encode(), {"4711": 80}, None)
+    assert b"one@example.org,,80\r\n" in done.sheet
+
+
 def test_a_sheet_in_another_countrys_encoding_keeps_its_names():
     sheet = MOODLE.replace("One", "Šťastný")  # cp1252 has no letter for the second byte
     done = filled(sheet.encode("cp1250"), {"4711": 80}, None)
