@@ -7,7 +7,6 @@ once it is connected again. The protocols turn the first into a result or ``Refu
 ``InDoubt``.
 """
 
-import logging
 import random
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -26,8 +25,6 @@ from app.place import zookeeper_remedy
 from app.settings import split
 from app.zookeeper.connection import Handler, addresses
 from app.zookeeper.surroundings import around
-
-log = logging.getLogger(__name__)
 
 Result = TypeVar("Result")
 

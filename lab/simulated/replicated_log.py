@@ -9,8 +9,8 @@ it hasn't heard of for its timeout ends, and its ephemeral znodes go in one tran
 
 import random
 import time
-from collections.abc import Callable
-from dataclasses import dataclass, field
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from kazoo.exceptions import SessionExpiredError, SessionMovedError, ZookeeperError
@@ -47,9 +47,9 @@ class LogEntry:
     """One transaction of the log: what it changes, and the request that it answers."""
 
     zxid: int
-    changes: list[tree.Change]
-    waiting: PendingRequest | None
-    answer: Any
+    changes: Sequence[tree.Change] = ()
+    waiting: PendingRequest | None = None
+    answer: Any = None
     ended: int = 0  # the session that it ends
     session: int = 0  # that asked for it
 
@@ -73,7 +73,7 @@ class SimulatedEnsemble:
     def propose(self, request: Any, session: int, connection: int, waiting: PendingRequest) -> None:
         """At the leader: give the request its place in the log, or its error a place."""
         changes: list[tree.Change] = []
-        at = tree.At(self.zxid + 1, self._now_ms(), session)
+        at = self._next(session)
         known = self.sessions.get(session)
         try:
             if known is None:
@@ -83,21 +83,13 @@ class SimulatedEnsemble:
             answer, changes = tree.perform(self.nodes, request, at)
         except ZookeeperError as error:
             answer = error
-        self._append(changes, waiting, answer, session=session)
+        self._append(LogEntry(at.zxid, changes, waiting, answer, session=session))
 
-    def _append(
-        self,
-        changes: list[tree.Change],
-        waiting: PendingRequest | None,
-        answer: Any,
-        ended: int = 0,
-        session: int = 0,
-    ) -> None:
-        self.zxid += 1
-        for change in changes:
+    def _append(self, entry: LogEntry) -> None:
+        self.zxid = entry.zxid
+        for change in entry.changes:
             self._note_owner(change)
-        tree.apply(self.nodes, changes)
-        entry = LogEntry(self.zxid, changes, waiting, answer, ended, session)
+        tree.apply(self.nodes, entry.changes)
         self.log.append(entry)
         with judging():
             for listener in self.listeners:
@@ -113,8 +105,8 @@ class SimulatedEnsemble:
         elif session is not None and change.kind == "deleted":
             session.ephemerals.pop(change.path, None)
 
-    def _now_ms(self) -> int:
-        return round(time.time() * 1000)
+    def _next(self, session: int = 0) -> tree.At:
+        return tree.At(self.zxid + 1, round(time.time() * 1000), session)
 
     def entry_after(self, zxid: int) -> LogEntry | None:
         place = zxid - self._first
@@ -135,18 +127,15 @@ class SimulatedEnsemble:
         number = 0x1000000000000 + self.next_connection()
         session = self.sessions[number] = Session(number, timeout_s, connection)
         session.heard()
-        self._append([], None, None)
+        self._append(LogEntry(self.zxid + 1))
         self._watch_over(session)
         return number
 
     def close_session(self, number: int, waiting: PendingRequest | None = None) -> None:
         session = self.sessions.pop(number, None)
-        if session is None:
-            self._append([], waiting, True)
-            return
-        at = tree.At(self.zxid + 1, self._now_ms(), 0)
-        changes = tree.expire(self.nodes, session.ephemerals, at)
-        self._append(changes, waiting, True, ended=number)
+        at = self._next()
+        changes = tree.expire(self.nodes, session.ephemerals if session else (), at)
+        self._append(LogEntry(at.zxid, changes, waiting, True, ended=number if session else 0))
 
     def end_session(self, number: int | None) -> None:
         """Its time is over, if there is a leader who says so."""
@@ -198,5 +187,5 @@ class SimulatedEnsemble:
         """What is stored now but for the ephemeral znodes, for :meth:`lose_history`."""
         nodes = dict(self.nodes)
         owned = [path for path, node in nodes.items() if node.owner]
-        tree.apply(nodes, tree.expire(nodes, owned, tree.At(self.zxid, self._now_ms(), 0)))
+        tree.apply(nodes, tree.expire(nodes, owned, replace(self._next(), zxid=self.zxid)))
         return nodes, self.zxid

@@ -82,7 +82,7 @@ def parent_of(path: str) -> str:
     return path.rpartition("/")[0] or "/"
 
 
-def apply(nodes: Nodes, changes: list[Change]) -> None:
+def apply(nodes: Nodes, changes: Iterable[Change]) -> None:
     for change in changes:
         if change.node is None:
             nodes.pop(change.path, None)

@@ -8,7 +8,6 @@ data, as a disk would.
 What the answers mean is not decided here: the full quorum and the notes' share this access.
 """
 
-import logging
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -21,8 +20,6 @@ from app.errors import InDoubt, Malformed, Refused, Unreadable
 from app.zookeeper import client as zk, paths
 from app.zookeeper.reconcile import Reconciler
 from app.zookeeper.roots import make_again
-
-log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)

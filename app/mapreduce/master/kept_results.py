@@ -9,6 +9,7 @@ import os
 import shutil
 import tempfile
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -90,17 +91,10 @@ class Results:
                 self.look(names)
             except OSError as error:
                 log.warning("results are not looked through: %s", error)
-            names = self._next()
-
-    def _next(self) -> list[str]:
-        """The results that have come since, after a while without any: none."""
-        try:
-            names = [self._news.get(timeout=zk.jittered(_LOOK_S))]
-        except queue.Empty:
-            return []
-        while self._news.qsize():
-            names.append(self._news.get())
-        return names
+            names = []
+            with suppress(queue.Empty):
+                names.append(self._news.get(timeout=zk.jittered(_LOOK_S)))
+            names += [self._news.get() for _ in range(self._news.qsize())]
 
     def look(self, names: Iterable[str] = ()) -> None:
         """Remove what is too much, ``names`` being new. Raises OSError."""

@@ -42,7 +42,7 @@ _STRUCK = 0.3
 _REPLACED = (3.0, 6.0)
 
 
-class _Ambush:
+class WorkerAmbush:
     """What all have in common."""
 
     first: int  # number of its first order
@@ -79,7 +79,7 @@ class _Ambush:
             host.start()
 
 
-class StaleClaims(_Ambush):
+class StaleClaims(WorkerAmbush):
     """A task's claimant stands still beyond its session, and the next one as well: then the first goes on.
 
     It has been fenced off: its token, the version of the task's znode when it claimed it, is old.
@@ -124,7 +124,7 @@ class StaleClaims(_Ambush):
         self._paused.clear()
 
 
-class Deaths(_Ambush):
+class Deaths(WorkerAmbush):
     """A worker dies when it has computed a task, before that is told or when it just has been.
 
     Or the master does when a job has ended, while it cleans up: the next one has to go on with that.
@@ -156,7 +156,7 @@ class Deaths(_Ambush):
             eventlet.spawn_after(self._choose.uniform(*within_s), self._kill, host)
 
 
-class LoneDeaths(_Ambush):
+class LoneDeaths(WorkerAmbush):
     """A claimant dies and stays away, while nothing else fails: the others have no excuse."""
 
     first = 80_000
@@ -166,7 +166,7 @@ class LoneDeaths(_Ambush):
             eventlet.spawn(self._kill, self._hosts[name], _REPLACED)
 
 
-class Renewals(_Ambush):
+class Renewals(WorkerAmbush):
     """A claimant's session ends, and it goes on with the next one. Then a claim of that one gets no reply."""
 
     first = 70_000
@@ -187,7 +187,7 @@ class Renewals(_Ambush):
             eventlet.spawn(self._stage.ensemble.end_session, host.session)
 
 
-class LateLooks(_Ambush):
+class LateLooks(WorkerAmbush):
     """A new master looks for open jobs while an upload of its own is undecided.
 
     Its connection breaks as it begins to look, so it looks again a little later. If it takes an upload until
@@ -229,7 +229,7 @@ class LateLooks(_Ambush):
 _LEAVE, _AWAY, _AWAY_S = 0.1, 3, 600.0
 
 
-class Absence(_Ambush):
+class Absence(WorkerAmbush):
     """More workers are away than a quorum can do without, once, while a job has tasks in hand.
 
     Nobody brings them back before their time, and the nemesis ends no earlier.
@@ -265,7 +265,7 @@ class Absence(_Ambush):
 _LATER_S = (0.0, 2.0)
 
 
-class Damage(_Ambush):
+class Damage(WorkerAmbush):
     """A file of a running job is lost, cut short, or has another byte: at any time after a claim.
 
     Of what tasks read and what they have made, and the shared copies of uploads. With such a copy the backup
@@ -324,7 +324,7 @@ class WorkerNemesis:
 
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], shared: Path) -> None:
         choose = stage.chance("nemesis")
-        self.all: list[Any] = []
+        self.all: list[Nemesis | WorkerAmbush] = []
         if stage.chance("lone").random() < _LONE:
             self.all.append(LoneDeaths(stage, hosts))
             return
@@ -352,11 +352,6 @@ class WorkerNemesis:
             self.all.append(Renewals(stage, hosts))
         if not calm and stage.chance("absence").random() < _ABSENCE:
             self.all.append(Absence(stage, hosts))  # the last to stop
-
-    def claimed(self, task: str, name: str) -> None:
-        for one in self.all:
-            if isinstance(one, _Ambush):
-                one.claimed(task, name)
 
     def _harm(self, fault: Fault, victim: int, delay_s: float) -> Callable[[], object]:
         host = self._hosts[victim - 1]

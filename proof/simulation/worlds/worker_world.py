@@ -37,7 +37,7 @@ from proof.simulation.simulated_stage import Played, Script, SimulatedStage
 from proof.simulation.worlds.worker_hosts import Host, copy_slowly
 from proof.simulation.worlds.worker_judge import LogJudge, left_in_the_store, leftovers, of_users
 from proof.simulation.worlds.worker_load import Expected, Publisher, Uploader
-from proof.simulation.worlds.worker_nemesis import WorkerNemesis
+from proof.simulation.worlds.worker_nemesis import WorkerAmbush, WorkerNemesis
 from proof.simulation.worlds.worker_service import WorkerService
 
 # (release, how many, how many of these ended longer ago than records stay). At the first or second end of the
@@ -140,7 +140,7 @@ def _played(script: Script, root: Path, beside: Callable[[World], Any]) -> Playe
     if world.judge.releases == 1:  # else workers leave tasks to those of another
         stage.ensemble.listeners.append(world.service.heard)
     harm = WorkerNemesis(stage, world.hosts, root / "shared")
-    world.judge.on_claim.append(harm.claimed)
+    world.judge.on_claim += [one.claimed for one in harm.all if isinstance(one, WorkerAmbush)]
     uploads = stage.at_most(stage.chance("uploads").randint(2, UPLOADS), script.operations)
     shares = [len(range(number, uploads, len(world.users))) for number in range(len(world.users))]
     publishing = eventlet.spawn(world.publisher.act)
