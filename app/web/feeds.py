@@ -8,7 +8,7 @@ set as text by the page.
 import logging
 from collections import deque
 from collections.abc import Callable, Mapping
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -28,7 +28,7 @@ _SILENCE_S = 40.0  # a worker that has nothing to say says that more often
 _AGAIN_S = 1.0
 _MOST_BYTES = 32_768  # in a line of the stream: JSON needs up to twelve for a letter
 _LINES_KEPT = 100
-_LEVELS = {"DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL"}
+_LEVELS = ("DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL")
 
 
 class Feeds:
@@ -116,7 +116,5 @@ def _line(data: bytes) -> dict[str, Any]:
     number, at = told.get("n"), told.get("at")
     if not isinstance(number, int) or not isinstance(at, int | float):
         raise ValueError("not a line")
-    level = told.get("level")
-    with suppress(TypeError):
-        level = level if level in _LEVELS else "INFO"
-    return {"n": number, "at": at, "level": str(level), "line": str(told.get("line"))[:MOST_LETTERS]}
+    level = told["level"] if told.get("level") in _LEVELS else "INFO"
+    return {"n": number, "at": at, "level": level, "line": str(told.get("line"))[:MOST_LETTERS]}

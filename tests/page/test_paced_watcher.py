@@ -9,7 +9,7 @@ import eventlet
 import pytest
 
 from app.consistency.engine.fencing import NO_EPOCH
-from app.web import task_grid
+from app.web import feeds, task_grid
 from app.web.chronicle import Chronicle
 from app.web.logs import Tail
 from app.web.stream import Stream
@@ -109,6 +109,10 @@ def test_an_upload_that_was_stored_before_is_told_as_known(tmp_path):
     trail.take("known as committed", "a-job")
 
     assert list(trail.view()["ms"]) == ["copied", "known"]
+
+
+def test_a_level_that_is_no_word_does_not_reach_the_page():
+    assert feeds._line(b'{"n": 1, "at": 1, "level": ["anything", "at any length"]}')["level"] == "INFO"
 
 
 def test_a_line_whose_words_do_not_fit_is_no_error_of_whoever_wrote_it(capsys):
