@@ -49,12 +49,9 @@ def session(given: Any = None) -> Iterator[Any]:
         hosts, chroot = Settings.from_environment(os.environ).zk_hosts, ""
     else:
         hosts, chroot = ",".join(f"{host}:{port}" for host, port in given.hosts), given.chroot
-    client = zk.connect(hosts, chroot=chroot, session_timeout_s=_SESSION_S)
-    try:
+    with zk.session(hosts, chroot=chroot, session_timeout_s=_SESSION_S) as client:
         prepare(client, zk.Deadline(zk.CONNECT_DEADLINE_S))
         yield client
-    finally:
-        zk.disconnect(client)
 
 
 @contextmanager

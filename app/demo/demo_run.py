@@ -4,8 +4,8 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, ExitStack, nullcontext
 from dataclasses import dataclass, field, replace
 from io import StringIO, TextIOWrapper
 from pathlib import Path
@@ -17,7 +17,7 @@ from app.checker.history import History, Recorder
 from app.checker.verdict import Verdict, substance
 from app.cluster.election import prepare
 from app.demo.corner import Run
-from app.demo.drawing import draw, writable
+from app.demo.drawing import draw, opened, writable
 from app.demo.folders import drop_own_folders, find_room, run_folder, sweep_folders
 from app.demo.live import LivePublication
 from app.demo.live_replicas import LiveReplicas
@@ -86,7 +86,7 @@ def main_of(demo: Demo[Any], argv: Sequence[str] | None) -> int:
         if (options.simulated or not IS_POSIX) and not around().is_simulated:
             start_over(options.seed)
         settings = Settings.from_environment(os.environ)
-        with writable(options.timeline), _history_file(options) as sink:
+        with writable(options.timeline), _history_file(options.history) as sink:
             return _run(demo, options, settings, sink)
     except BadSettingError as error:
         print(f"{demo.program}: {error}", file=sys.stderr)  # noqa: T201 (before there is a story)
@@ -107,20 +107,10 @@ class _StandardOutput(StringIO):
         return len(text)
 
 
-@contextmanager
-def _history_file(options: Options) -> Iterator[TextIO | None]:
-    if options.history is None:
-        yield None
-    elif options.history == STANDARD_OUTPUT:
-        yield _StandardOutput()
-    else:
-        try:
-            sink = options.history.open("w", encoding="utf-8")
-        except OSError as error:
-            message = f"--history: can't write {options.history}: {error.strerror}; choose another file"
-            raise BadSettingError(message) from error
-        with sink:
-            yield sink
+def _history_file(file: Path | None) -> AbstractContextManager[TextIO | None]:
+    if file is None:
+        return nullcontext()
+    return _StandardOutput() if file == STANDARD_OUTPUT else opened("--history", file, "w")
 
 
 def _run(demo: Demo[Any], options: Options, settings: Settings, sink: TextIO | None) -> int:
@@ -212,21 +202,19 @@ class DemoRun:
 
     def _perform(self, closing: ExitStack) -> None:
         options, hosts = self._options, self._settings.zk_hosts
-        own = zk.connect(hosts, session_timeout_s=max(options.session_timeout_s, 10.0))
-        closing.callback(zk.disconnect, own)
+        own = closing.enter_context(zk.session(hosts, session_timeout_s=max(options.session_timeout_s, 10.0)))
         needed, least = self._demo.pods(options)
         pods = choose_pods(options, needed, own, os.environ)
-        run = Run(own, self._demo.name, pods)
+        self._run = run = Run(own, self._demo.name, pods)
         closing.callback(run.close)
-        self._run = run
         run.open()
         sweep_folders()
         folder = Path(closing.enter_context(run_folder()))
         recorder = Recorder(self._sink, time.monotonic_ns)
         closing.callback(recorder.close)
         timeout_s = options.session_timeout_s
-        client = zk.connect(hosts, chroot=run.chroot, session_timeout_s=timeout_s, deadline_s=PATIENCE_S)
-        closing.callback(zk.disconnect, client)
+        session = zk.session(hosts, chroot=run.chroot, session_timeout_s=timeout_s, deadline_s=PATIENCE_S)
+        client = closing.enter_context(session)
         prepare(client, zk.Deadline(PATIENCE_S))
         guests = GuestPods(client, pods, least)
         closing.callback(guests.close)

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Literal, TextIO
 
 from app.checker.history import HistoryError
 from app.checker.timeline import Chapter, page
@@ -12,6 +13,15 @@ from app.demo.story import whole
 from app.errors import BadSettingError
 
 _TITLES = {"notes": "The notes' listing", "full": "The full protocol"}
+
+
+def opened(option: str, file: Path, mode: Literal["a", "w"]) -> TextIO:
+    """The file that this option names, to write to. Raises BadSettingError."""
+    try:
+        return file.open(mode, encoding="utf-8")
+    except OSError as error:
+        message = f"{option}: can't write {file}: {error.strerror}; choose another file"
+        raise BadSettingError(message) from error
 
 
 @contextmanager
@@ -24,11 +34,7 @@ def writable(file: Path | None) -> Iterator[None]:
         yield
         return
     was_there = file.exists()
-    try:
-        file.open("a", encoding="utf-8").close()
-    except OSError as error:
-        message = f"--timeline: can't write {file}: {error.strerror}; choose another file"
-        raise BadSettingError(message) from error
+    opened("--timeline", file, "a").close()
     try:
         yield
     finally:

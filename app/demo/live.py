@@ -8,7 +8,6 @@ announcements don't compete with the value on its way to the other copies.
 import sys
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
 from dataclasses import dataclass
 
 from kazoo.client import KazooClient
@@ -49,9 +48,9 @@ class LivePublication:
 
     def run(self) -> int:
         try:
-            with ExitStack() as closing:
+            with zk.session(self.settings.zk_hosts, session_timeout_s=_SESSION_S) as client:
                 try:
-                    return self._publish(closing)
+                    return self._publish(client)
                 finally:
                     self.ending = True
         except Interrupted:
@@ -63,9 +62,7 @@ class LivePublication:
         except NOT_A_RESULT as error:
             return self._conclude(Verdict("in doubt", str(error) or repr(error)), {})
 
-    def _publish(self, closing: ExitStack) -> int:
-        client = zk.connect(self.settings.zk_hosts, session_timeout_s=_SESSION_S)
-        closing.callback(zk.disconnect, client)
+    def _publish(self, client: KazooClient) -> int:
         pods = list(live_workers(client))
         if not pods:
             raise BadSettingError(f"no live worker listens, so nothing was written: {workers_remedy()}")

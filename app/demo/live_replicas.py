@@ -9,6 +9,7 @@ import logging
 import math
 from collections.abc import Mapping
 from contextlib import closing, suppress
+from dataclasses import replace
 from typing import Any, TypeAlias
 
 from kazoo.exceptions import NoNodeError
@@ -18,7 +19,7 @@ from app.consistency.engine.replicas import Replicas
 from app.consistency.engine.versions import UNWRITTEN, Versioned, decode
 from app.consistency.quorum import Quorum, Register
 from app.demo.clients import Clients, RegisterLoad
-from app.demo.replica_set import OBJECT, shown
+from app.demo.replica_set import OBJECT, shown, usual_load
 from app.demo.stage import Stage
 from app.demo.story import Interrupted
 from app.errors import BadSettingError, Malformed
@@ -82,21 +83,8 @@ class LiveReplicas:
             register.create()
 
     def _load(self) -> RegisterLoad:
-        stage, q = self._stage, self._quorum
-        return RegisterLoad(
-            links=[stage.hosts] * q.n,
-            chroot="",
-            root=stage.chroot,
-            object_id=OBJECT,
-            key=stage.key(OBJECT),
-            protocol="full",
-            quorum=(q.n, q.w, q.r),
-            operations=_OPERATIONS,
-            clients=stage.options.clients,
-            seed=stage.options.seed,
-            session_timeout_s=stage.options.session_timeout_s,
-            think_s=_THINK_S,
-        )
+        usual = usual_load(self._stage, OBJECT, [self._stage.hosts] * self._quorum.n)
+        return replace(usual, chroot="", root=usual.chroot, operations=_OPERATIONS, think_s=_THINK_S)
 
     def _follow(self, clients: Clients, seconds: float) -> None:
         time_is_up = zk.Deadline(seconds)

@@ -147,12 +147,10 @@ class Moments:
             return None
         struck: Any = event.Event()
         self._waiting.setdefault(moment, []).append(struck)
-        with eventlet.Timeout(patience_s, False):
-            found: int | None = struck.wait()
-            return found
-        if struck in self._waiting.get(moment, []):
+        found: int | None = struck.wait(timeout=patience_s)
+        if struck in self._waiting.get(moment, []):  # it hasn't come
             self._waiting[moment].remove(struck)
-        return None
+        return found
 
 
 @contextmanager

@@ -110,22 +110,19 @@ def parse(
     timeout = number_of("seconds", 1.0, 60.0)
     advanced("--session-timeout-s", type=timeout, default=SESSION_TIMEOUT_S, metavar="S", help=session)
     advanced("--no-color", dest="color", action="store_false", help="no colour, also on a terminal")
+    parser.set_defaults(live=None, n=N, w=W, r=R, weak=False, watch_s=None)  # also where they aren't offered
     if live:
         lag = "publish to the live workers instead, for example chunk_size=2048, and show each one's lag"
         advanced("--live", type=_setting, metavar="KEY=VALUE", help=lag)
-    else:
-        parser.set_defaults(live=None)
     if quorum:
-        advanced("--n", type=int, default=N, help=f"replicas (default {N})")
-        advanced("--w", type=int, default=W, help=f"acknowledgements that a write needs (default {W})")
-        advanced("--r", type=int, default=R, help=f"answers that a read needs (default {R})")
+        advanced("--n", type=int, help=f"replicas (default {N})")
+        advanced("--w", type=int, help=f"acknowledgements that a write needs (default {W})")
+        advanced("--r", type=int, help=f"answers that a read needs (default {R})")
         advanced("--weak", action="store_true", help="admit R+W<=N, to see the stale reads that it costs")
         seen = "a gentle load on the live workers' replicas and a table of them, while you delete pods; "
         seen += "after this long, or Ctrl-C, all of it is checked"
         kind, always = number_of("seconds", 1.0, 86_400.0), math.inf
         advanced("--watch", dest="watch_s", type=kind, nargs="?", const=always, metavar="SECONDS", help=seen)
-    else:
-        parser.set_defaults(n=N, w=W, r=R, weak=False, watch_s=None)
     return _checked(parser, parser.parse_args(argv))
 
 

@@ -7,6 +7,7 @@ that a client can feel is a host's death, which the servers notice when its sess
 import uuid
 from collections.abc import Callable
 from contextlib import closing, suppress
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -244,25 +245,33 @@ class ReplicaSet:
             stage.story.verdict_of(verdict)
 
     def _orders(self, object_id: str) -> RegisterLoad:
-        stage, options, q = self.stage, self.stage.options, self.quorum
-        return RegisterLoad(
-            links=[host.body.hosts for host in self.hosts],
-            chroot=stage.chroot,
-            object_id=object_id,
-            key=stage.key(object_id),
-            protocol=stage.protocol,
-            quorum=(q.n, q.w, q.r),
+        stage = self.stage
+        return replace(
+            usual_load(stage, object_id, [host.body.hosts for host in self.hosts]),
             hosts=[host.name for host in self.hosts],
-            operations=options.operations,
-            clients=options.clients,
-            seed=options.seed,
-            session_timeout_s=options.session_timeout_s,
             timeout_s=_TIMEOUT_S,
             think_s=_SLOW_THINK_S if self.remote else THINK_S,
-            harmed=options.faults == "random" and not self.remote,
+            harmed=stage.options.faults == "random" and not self.remote,
             parted=stage.servers is not None,  # those are surely mended
             began_s=stage.turns.began_s,
         )
+
+
+def usual_load(stage: Stage, object_id: str, links: list[str]) -> RegisterLoad:
+    """On this object, as the run's options have it, by the protocol that is shown."""
+    options, q = stage.options, stage.options.quorum
+    return RegisterLoad(
+        links=links,
+        chroot=stage.chroot,
+        object_id=object_id,
+        key=stage.key(object_id),
+        protocol=stage.protocol,
+        quorum=(q.n, q.w, q.r),
+        operations=options.operations,
+        clients=options.clients,
+        seed=options.seed,
+        session_timeout_s=options.session_timeout_s,
+    )
 
 
 def _holding(znode: tuple[bytes, Any] | None) -> tuple[str, str]:
