@@ -11,7 +11,7 @@ An error of one room stands there, beside the code that raises it:
     app.zookeeper    TransactionFailed: its callers turn it into one of the endings above
     app.consistency  DiskRefused
     app.mapreduce    TooFewNodes, Failed, Newer, OtherCode
-    app.web          BadRequest, BadUpload
+    app.web          BadRequest
     app.demo         ServersError, CannotGoOn, Interrupted
 """
 

@@ -16,7 +16,7 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
-from flask import Flask, Response, jsonify, request
+from flask import Flask, Response, make_response, request
 from werkzeug.exceptions import HTTPException
 
 from app.errors import Aborted, Busy, IdConflict, InDoubt, LessonError, NotMaster, TooLarge
@@ -72,11 +72,8 @@ class Names:
             message = "only this page itself, or a program like curl, may ask for a change, not another site"
             return error(403, f"{message}: if it is to be trusted, add its origin to TRUSTED_ORIGINS")
         if (coding := heard("Content-Encoding", "").strip().lower()) not in ("", "identity"):
-            answer, status = error(
-                415, f"the request is compressed ({coding[:_MOST_NAME]}): send it as it is"
-            )
-            answer.headers["Accept-Encoding"] = "identity"
-            return answer, status
+            message = f"the request is compressed ({coding[:_MOST_NAME]}): send it as it is"
+            return error(415, message, {"Accept-Encoding": "identity"})
         return None
 
     def knows(self, host: str | None) -> bool:
@@ -170,25 +167,22 @@ def guarded(app: Flask, settings: Settings, local: WorkerSettings) -> Flask:
 def _no_such_route(why: HTTPException) -> Answer:
     if why.code not in (404, 405):
         return error(why.code or 500, why.description or why.name)
-    answer, status = error(why.code, f"{request.method} {request.path} is nothing here")
-    answer.headers.extend(pair for pair in why.get_headers() if pair[0] == "Allow")
-    return answer, status
+    allowed = {name: value for name, value in why.get_headers() if name == "Allow"}
+    return error(why.code, f"{request.method} {request.path} is nothing here", allowed)
 
 
 def ended(why: Exception) -> Answer:
     """Every ending has its status, and one plain sentence."""
     match why:
         case InDoubt():
-            asked = {"job_id": why.ask_again} if isinstance(why.ask_again, str) else {}
+            asked: dict[str, Any] = {"job_id": why.ask_again} if isinstance(why.ask_again, str) else {}
             return error(504, str(why), **asked)
         case OSError():
             return _disk(why)
         case Aborted():
             return error(503, str(why), aborted=True)  # a retry needs another key
         case Busy():
-            answer, status = error(503, str(why))
-            answer.headers["Retry-After"] = str(why.retry_after_s)
-            return answer, status
+            return error(503, str(why), {"Retry-After": str(why.retry_after_s)})
         case TooFewNodes():
             return error(503, f"{why}; {workers_remedy()}" if in_a_pod() else str(why))
         case BadRequest():
@@ -213,9 +207,9 @@ def _disk(ending: OSError) -> Answer:
     return error(503, f"a disk here can't be read ({cause}): try again")
 
 
-def error(status: int, message: str, **more: Any) -> tuple[Response, int]:
+def error(status: int, message: str, headers: dict[str, str] | None = None, **more: Any) -> Answer:
     sentence = " ".join(message.split())  # it may quote a path, or a job's own words
-    return jsonify({"error": sentence, **more}), status
+    return make_response({"error": sentence, **more}, headers or {}), status
 
 
 def job_view(progress: Progress) -> dict[str, Any]:

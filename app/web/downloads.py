@@ -7,7 +7,7 @@ from pathlib import Path, PurePath
 from urllib.parse import quote
 
 from eventlet import tpool
-from flask import Response, make_response, request
+from flask import Response, request
 from werkzeug.exceptions import RequestedRangeNotSatisfiable
 from werkzeug.wsgi import FileWrapper
 
@@ -55,9 +55,9 @@ def download(result: Result, path: Path) -> Answer:
         answer.make_conditional(asked, accept_ranges=True, complete_length=result.size)
     except RequestedRangeNotSatisfiable:
         file.close()
-        refusal = make_response(error(416, f"the result has {result.size:,} bytes"))
-        refusal.headers["Content-Range"] = f"bytes */{result.size}"
-        return refusal
+        return error(
+            416, f"the result has {result.size:,} bytes", {"Content-Range": f"bytes */{result.size}"}
+        )
     if answer.status_code == 304 or request.method == "HEAD":
         file.close()  # nobody will read it
     return answer

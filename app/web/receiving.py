@@ -6,11 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from email.errors import MessageError
 from email.header import decode_header, make_header
-from typing import Any
 from urllib.parse import unquote
 
+from flask import request
 from multipart import MultipartError, MultipartSegment, ParserLimitReached, PushMultipartParser
-from werkzeug.http import parse_options_header
 
 from app.mapreduce.uploads import Spool, UploadDisk
 from app.web.answers import BadRequest, from_wire
@@ -31,10 +30,6 @@ _MOST_ENCODED = 4_000
 _EXTENDED = re.compile(r";\s*filename\*\s*=\s*\"?([\w-]+)'[^']*'([^;\"]*)", re.ASCII | re.IGNORECASE)
 
 
-class BadUpload(BadRequest):
-    """The request isn't an upload that can be read."""
-
-
 @dataclass
 class Received:
     """What came: the file, its name, and the other fields."""
@@ -44,20 +39,20 @@ class Received:
     fields: dict[str, str]
 
 
-def receive(environ: dict[str, Any], disk: UploadDisk, most_bytes: int) -> Received:
-    """Read one multipart body. Raises BadUpload, TooLarge or OSError; then nothing is left."""
-    kind, options = parse_options_header(environ.get("CONTENT_TYPE", ""))
-    if kind.lower() != "multipart/form-data" or not options.get("boundary"):
-        raise BadUpload("send the file as multipart/form-data: curl -F image=@picture.png ...", 415)
-    size = environ.get("CONTENT_LENGTH") or ""
+def receive(disk: UploadDisk, most_bytes: int) -> Received:
+    """Read this request's multipart body. Raises BadRequest, TooLarge or OSError; then nothing is left."""
+    boundary = request.mimetype_params.get("boundary")
+    if request.mimetype != "multipart/form-data" or not boundary:
+        raise BadRequest("send the file as multipart/form-data: curl -F image=@picture.png ...", 415)
+    size = request.environ.get("CONTENT_LENGTH") or ""
     length = int(size) if size.isdecimal() else None
-    if length is None and "HTTP_TRANSFER_ENCODING" not in environ:
-        raise BadUpload("the request doesn't say how long it is: send Content-Length, as curl does", 411)
+    if length is None and "HTTP_TRANSFER_ENCODING" not in request.environ:
+        raise BadRequest("the request doesn't say how long it is: send Content-Length, as curl does", 411)
     if length is not None and length > most_bytes + _MOST_FIELD_BYTES:
-        raise BadUpload(f"an upload may have {most_bytes >> 20} MiB: send a smaller file", 413)
+        raise BadRequest(f"an upload may have {most_bytes >> 20} MiB: send a smaller file", 413)
     form = _Form(lambda: disk.spool(most_bytes))
     try:
-        _read(options["boundary"], length, form)
+        _read(boundary, length, form)
         return form.received()
     except BaseException:
         if form.spool is not None:
@@ -77,9 +72,9 @@ def _read(boundary: str, length: int | None, form: "_Form") -> None:
         for event in parser.parse_blocking(from_wire, _BLOCK_BYTES):
             form.take(event)
     except ParserLimitReached as error:
-        raise BadUpload("the form has too many or too large fields", 413) from error
+        raise BadRequest("the form has too many or too large fields", 413) from error
     except (MultipartError, ValueError, EOFError) as error:
-        raise BadUpload("the upload broke off, or its form can't be read: send it again") from error
+        raise BadRequest("the upload broke off, or its form can't be read: send it again") from error
 
 
 class _Form:
@@ -94,13 +89,13 @@ class _Form:
         self._fields: list[tuple[str, bytearray]] = []
 
     def take(self, event: MultipartSegment | bytes | bytearray | None) -> None:
-        """The parser's next event: a part begins, has more bytes, or has ended. Raises BadUpload, OSError."""
+        """The parser's next event: a part begins, has more bytes, or ends. Raises BadRequest, OSError."""
         if isinstance(event, MultipartSegment):
             self._part, name = event, _file_name(event)
             if name is None:
                 self._fields.append((event.name, bytearray()))
             elif self.spool is not None:
-                raise BadUpload("one file at a time")
+                raise BadRequest("one file at a time")
             else:
                 self._file, self._name, self.spool = event, name, self._new_spool()
         elif event is not None and self._part is self._file and self.spool is not None:
@@ -108,20 +103,20 @@ class _Form:
         elif event is not None:
             self._fields[-1][1].extend(event)
             if sum(len(value) for _, value in self._fields) > _MOST_FIELD_BYTES:
-                raise BadUpload("the form has too many or too large fields", 413)
+                raise BadRequest("the form has too many or too large fields", 413)
 
     def received(self) -> Received:
-        """The form is whole. Raises BadUpload if it isn't an upload, or OSError."""
+        """The form is whole. Raises BadRequest if it isn't an upload, or OSError."""
         if self.spool is None or self._file.name not in ("image", "file"):
-            raise BadUpload("no file: send it as the field 'image', as in curl -F image=@picture.png ...")
+            raise BadRequest("no file: send it as the field 'image', as in curl -F image=@picture.png ...")
         self.spool.finish()
         if self.spool.size == 0:
-            raise BadUpload("the file is empty")
+            raise BadRequest("the file is empty")
         fields: dict[str, str] = {}
         for name, value in self._fields:
             text = value.decode(errors="replace").strip()
             if fields.setdefault(name, text) != text:
-                raise BadUpload(f"the field {_text(name)[:_MOST_NAME]!r} comes twice, with two values")
+                raise BadRequest(f"the field {_text(name)[:_MOST_NAME]!r} comes twice, with two values")
         return Received(self.spool, _plain_name(self._name), fields)
 
 

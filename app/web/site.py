@@ -20,13 +20,13 @@ from app.jobs.job import Unusable
 from app.mapreduce.master.job_list import LISTED, Progress
 from app.mapreduce.master.master import Master
 from app.web import actions, answers
-from app.web.answers import Answer, body_of, error
+from app.web.answers import Answer, BadRequest, body_of, error
 from app.web.downloads import download
 from app.web.events import SPARE, Events, Seats
 from app.web.logs import Tail
 from app.web.objects import REGISTER
 from app.web.page_state import Route
-from app.web.receiving import BadUpload, Received, receive
+from app.web.receiving import Received, receive
 from app.web.server import Limits
 from app.web.stream import LOGS, PAGE, PLAIN, number_of
 from app.worker import Worker
@@ -151,7 +151,7 @@ class _Routes:
         self._master().admit()
         self._own.computing.warm()  # while the upload arrives
         with self._worker.uploads.taking(request.content_length):
-            received = receive(request.environ, self._own.disk, self._own.local.max_upload_bytes)
+            received = receive(self._own.disk, self._own.local.max_upload_bytes)
             try:
                 return self._submit(self._master(), received)  # another may lead by now
             finally:
@@ -161,7 +161,7 @@ class _Routes:
         asked = received.fields.get("job", jobs.DEFAULT)
         kind = {name.lower(): name for name in jobs.names()}.get(asked.lower())
         if kind is None:
-            raise BadUpload(f"there is no job {asked[:100]!r}: there are {', '.join(jobs.names())}")
+            raise BadRequest(f"there is no job {asked[:100]!r}: there are {', '.join(jobs.names())}")
         key = request.headers.get("Idempotency-Key", "").strip()
         job_id = job_id_for(key) if key else str(uuid.uuid4())
         try:

@@ -30,6 +30,8 @@ _JOBS_KEPT = 4
 
 @dataclass
 class _Phase:
+    job_id: str
+    name: str
     total: int = 0
     did: dict[int, str] = field(default_factory=dict)
     held: dict[int, str] = field(default_factory=dict)
@@ -46,6 +48,16 @@ class _Phase:
             self.news.append(index)
         self.taken = len(self.source)
         return bool(fresh)
+
+    def view(self, tasks: Iterable[int]) -> dict[str, Any]:
+        """Who did these ``tasks``, and who holds which."""
+        did, held = _by_pod({index: self.did[index] for index in tasks}), _by_pod(self.held)
+        return {"job": self.job_id, "phase": self.name, "total": self.total, "did": did, "held": held}
+
+    def next_view(self) -> dict[str, Any]:
+        """Of what was done since the last one."""
+        news, self.news = self.news, []
+        return self.view(news)
 
 
 @dataclass
@@ -71,10 +83,10 @@ class TaskGrid:
             job = self._jobs.setdefault(progress.id, _Job())
             # All of them: a new master passes those that were done before it within a moment.
             for name, finished in progress.finished.items():
-                phase = job.phases.setdefault(name, _Phase())
+                phase = job.phases.setdefault(name, _Phase(progress.id, name))
                 if finished is not phase.source:  # begun anew, perhaps by another attempt
                     phase.source, phase.taken = finished, 0
-                    self._tell(progress.id, name, phase)
+                    self._tell(phase)
                 phase.total = progress.total or len(finished)  # each phase has as many tasks
             job.changed_at = time.monotonic()
             if progress.result is None:
@@ -83,24 +95,16 @@ class TaskGrid:
                 del self._jobs[old]
         if (known := self._jobs.get(progress.id)) is not None:
             known.running = progress.result is None
-            for name, phase in known.phases.items():  # the last tasks of one may come with the next one's
+            for phase in known.phases.values():  # the last tasks of one may come with the next one's
                 if phase.take():
-                    self._tell(progress.id, name, phase)
+                    self._tell(phase)
 
     def view(self) -> list[dict[str, Any]]:
         """All of it, for a page that has just come."""
-        return [
-            _view(job_id, name, phase, phase.did)
-            for job_id, job in self._jobs.items()
-            for name, phase in job.phases.items()
-        ]
+        return [phase.view(phase.did) for job in self._jobs.values() for phase in job.phases.values()]
 
-    def _tell(self, job_id: str, name: str, phase: _Phase) -> None:
-        self._stream.tell("tasks", (job_id, name), lambda: self._news(job_id, name, phase))
-
-    def _news(self, job_id: str, name: str, phase: _Phase) -> dict[str, Any]:
-        news, phase.news = phase.news, []
-        return _view(job_id, name, phase, {index: phase.did[index] for index in news})
+    def _tell(self, phase: _Phase) -> None:
+        self._stream.tell("tasks", (phase.job_id, phase.name), phase.next_view)
 
     # -- the holders of tasks that a job waits for --
 
@@ -111,7 +115,7 @@ class TaskGrid:
 
     def _if_quiet(self, job_id: str, job: _Job) -> None:
         job.looking = None
-        name, phase = list(job.phases.items())[-1]
+        phase = list(job.phases.values())[-1]
         left = [index for index in range(phase.total) if index not in phase.did]
         if not job.running or not left:
             return
@@ -121,14 +125,14 @@ class TaskGrid:
             return
         job.rests_until = now + zk.STEP_S  # meanwhile, too
         try:
-            self._look(job_id, name, phase, left[:_MOST_LOCKS])
+            self._look(phase, left[:_MOST_LOCKS])
         except zk.NO_REPLY as error:
             log.info("the locks of %s: %r", job_id, error)  # the next progress makes us look again
         job.rests_until = now + (1 + _REST) * (time.monotonic() - now)
 
-    def _look(self, job_id: str, name: str, phase: _Phase, left: list[int]) -> None:
-        again_s = max(_QUIET_S, len(left) / _LOCKS_PER_S)
-        wanted = [paths.lock(job_id, name, index) for index in left]
+    def _look(self, phase: _Phase, left: list[int]) -> None:
+        job_id, again_s = phase.job_id, max(_QUIET_S, len(left) / _LOCKS_PER_S)
+        wanted = [paths.lock(job_id, phase.name, index) for index in left]
         found = zk.get_all(
             self._client, wanted, zk.Deadline(zk.STEP_S), lambda event: self._look_when_quiet(job_id, again_s)
         )
@@ -139,17 +143,7 @@ class TaskGrid:
         }
         if held != phase.held:
             phase.held = held
-            self._tell(job_id, name, phase)
-
-
-def _view(job_id: str, name: str, phase: _Phase, did: Mapping[int, str]) -> dict[str, Any]:
-    return {
-        "job": job_id,
-        "phase": name,
-        "total": phase.total,
-        "did": _by_pod(did),
-        "held": _by_pod(phase.held),
-    }
+            self._tell(phase)
 
 
 def _by_pod(tasks: Mapping[int, str]) -> dict[str, str]:

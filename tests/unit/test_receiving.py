@@ -1,11 +1,12 @@
 """Uploads as the clients of this world write them: the file's name, the fields, the media type."""
 
 import pytest
-from flask import Flask, request
+from flask import Flask
 
 from app.mapreduce.uploads import UploadDisk
 from app.mapreduce.volume import Volume
-from app.web.receiving import BadUpload, receive
+from app.web.answers import BadRequest
+from app.web.receiving import receive
 
 FILE = b'form-data; name="image"; filename="a.png"'
 THAT_KEEP_THEIR_SHAPE = (
@@ -30,7 +31,7 @@ def received(tmp_path):
         with Flask(__name__).test_request_context(
             "/upload", method="POST", data=body, content_type=kind, environ_overrides=environ
         ):
-            found = receive(request.environ, disk, 1 << 20)
+            found = receive(disk, 1 << 20)
         spools.append(found.spool)
         return found
 
@@ -72,11 +73,11 @@ def test_a_field_may_come_twice_if_it_says_the_same(received):
     assert received((job, b" wordcount\n"), (FILE, b"data"), (job, b"wordcount")).fields == {
         "job": "wordcount"
     }
-    with pytest.raises(BadUpload, match="'job' comes twice, with two values"):
+    with pytest.raises(BadRequest, match="'job' comes twice, with two values"):
         received((job, b"wordcount"), (FILE, b"data"), (job, b"equalize"))
 
 
 def test_a_request_without_a_length_is_told_so(received):
-    with pytest.raises(BadUpload, match="how long it is") as endless:
+    with pytest.raises(BadRequest, match="how long it is") as endless:
         received((FILE, b"data"), CONTENT_LENGTH="")
     assert endless.value.status == 411
