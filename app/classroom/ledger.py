@@ -21,7 +21,7 @@ from app.checker.wording import counted
 from app.consistency.engine.versions import Versioned
 from app.consistency.quorum import N, Quorum
 from app.demo.faults import HEALED_BY, Fault as Harm
-from app.demo.recording import recorded_read, recorded_write
+from app.demo.recording import otherwise_recorded
 from app.web.answers import BadRequest
 
 log = logging.getLogger(__name__)
@@ -126,23 +126,18 @@ class Ledger:
         """
         if protocol in self._convicted:
             return do()
+        if op == "write":
+            self._keep(Operation(process, op, protocol, value, self._now_ns(), None, "unknown"))
         recorder = Recorder(clock=self._now_ns)
-        done: list[Versioned] = []
-
-        def read() -> tuple[Value, None]:
-            done.append(do())
-            return done[0].value.decode(errors="replace") or None, None
-
+        pending = recorder.invoke(process, op, protocol, value if op == "write" else None)
         try:
-            if op == "write":
-                self._keep(Operation(process, op, protocol, value, self._now_ns(), None, "unknown"))
-                recorded_write(recorder, process, protocol, value, lambda: done.append(do()))
-            else:
-                recorded_read(recorder, process, protocol, read)
+            with otherwise_recorded(pending):
+                held = do()
+            pending.ok(held.value.decode(errors="replace") or None)
         finally:
             for operation in recorder.history().operations:
                 self._keep(replace(operation, answered_by=tuple(answered_by())))
-        return done[0]
+        return held
 
     def harmed(self, now: Mapping[str, str], silent: Collection[str] = ()) -> None:
         """What is done to whom now: written down if it is news, after a former master's faults, too.

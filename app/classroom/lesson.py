@@ -10,7 +10,7 @@ from typing import Any
 import eventlet
 
 from app.classroom.harm import LEASE_S
-from app.classroom.page_orders import page_of
+from app.classroom.page_orders import number_in, page_of
 from app.concurrency import Notify
 from app.demo.child import Child
 from app.demo.questions import LESSON
@@ -49,8 +49,8 @@ class Lesson:
         page, view = page_of(told), self.view
         if view["held"] and view["page"] != page and told.get("take") is not True:
             raise BadRequest("another page runs the lesson", 409)
-        step = _number(told, "step", len(LESSON) - 1)
-        clicks = _number(told, "clicks", len(LESSON[step]["do"]) + 1)
+        step = number_in(told, "step", len(LESSON) - 1)
+        clicks = number_in(told, "clicks", len(LESSON[step]["do"]) + 1)
         self._timer.cancel()
         self._keep()
         fresh = {"page": page, "held": told.get("leave") is not True, "step": step, "clicks": clicks}
@@ -80,10 +80,3 @@ class Lesson:
             self._chronicle.kept[_NAME] = fresh
             self._chronicle.save(at_once=True)
             self._tell()
-
-
-def _number(told: Mapping[str, Any], name: str, most: int) -> int:
-    number = told.get(name)
-    if type(number) is not int or not 0 <= number <= most:
-        raise BadRequest(f"{name} is a number from 0 to {most}")
-    return number

@@ -44,3 +44,11 @@ def page_of(told: Mapping[str, Any]) -> str:
     if not isinstance(page, str) or not _PAGE.fullmatch(page):
         raise BadRequest("say which page asks: 8 to 32 hexadecimal digits")
     return page
+
+
+def number_in(told: Mapping[str, Any], name: str, most: int) -> int:
+    """A whole one from 0 to ``most``. Raises BadRequest."""
+    number = told.get(name)
+    if type(number) is not int or not 0 <= number <= most:
+        raise BadRequest(f"{name} is a number from 0 to {most}")
+    return number

@@ -20,7 +20,7 @@ from app.checker.history import Action, History
 from app.checker.timeline import Chapter, page
 from app.classroom.bench_replicas import Harms, ReplicaLinks, ReplicaView
 from app.classroom.ledger import OBJECTS, PROTOCOLS, Ledger, Round
-from app.classroom.page_orders import CUT
+from app.classroom.page_orders import CUT, number_in
 from app.concurrency import Notify
 from app.consistency.engine.replicas import NoReply, Offline
 from app.consistency.engine.versions import Versioned
@@ -29,7 +29,6 @@ from app.demo.load import crowd
 from app.demo.register_client import REGISTERS, HostedReplicas
 from app.errors import NotMaster
 from app.web.actions import TIMEOUT_S, Course, quorum
-from app.web.answers import BadRequest
 from app.web.chronicle import Chronicle, now_ms
 from app.zookeeper import client as zk, paths
 from app.zookeeper.roots import children
@@ -116,11 +115,9 @@ class Bench:
         self._harmed()
         eventlet.spawn_after(_LATE_S, self._forget)
 
-    def load(self, clients: object) -> None:
-        """As many clients from now on. Raises BadRequest."""
-        if type(clients) is not int or not 0 <= clients <= MOST_CLIENTS:
-            raise BadRequest(f"clients is a number from 0 to {MOST_CLIENTS}")
-        self._clients = clients
+    def load(self, told: Mapping[str, Any]) -> None:
+        """As many ``clients`` from now on. Raises BadRequest."""
+        self._clients = clients = number_in(told, "clients", MOST_CLIENTS)
         mine = self._crowd = object()
         if clients:
             choose = random.Random()
@@ -175,7 +172,8 @@ class Bench:
         done = dict(zip(PROTOCOLS, (thread.wait() for thread in both), strict=True))
         done["notes"] |= met
         self._asked_at = time.monotonic()
-        self._judge_soon()
+        if self._judging is None:
+            self._judging = eventlet.spawn_after(_JUDGE_AFTER_S, self._judge)
         return done
 
     def _part(self, apart: Collection[int]) -> None:
@@ -230,10 +228,6 @@ class Bench:
         if self._links is not None:
             self._links.harm(self._replicas.hosts, self._harms, self._apart)
         self._tell()
-
-    def _judge_soon(self) -> None:
-        if self._judging is None:
-            self._judging = eventlet.spawn_after(_JUDGE_AFTER_S, self._judge)
 
     def _judge(self) -> None:
         self._judging = None

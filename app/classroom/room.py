@@ -262,7 +262,7 @@ class Classroom:
 
     def bench_load(self) -> Answer:
         bench = self._at_work()
-        bench.load(body_of().get("clients"))
+        bench.load(body_of())
         return jsonify(bench.view)
 
     def bench_history(self) -> Answer:

@@ -28,7 +28,7 @@ def recorded_write(
     ``action`` may fill ``answered_by``.
     """
     pending = recorder.invoke(process, "write", key, value, answered_by)
-    with _otherwise_recorded(pending):
+    with otherwise_recorded(pending):
         result = action()
     pending.ok(version=result if type(result) is tuple else None)  # kazoo's Stat is a tuple, too
     return result
@@ -46,14 +46,14 @@ def recorded_read(
     ``action`` may fill ``answered_by``.
     """
     pending = recorder.invoke(process, "read", key, None, answered_by)
-    with _otherwise_recorded(pending):
+    with otherwise_recorded(pending):
         value, version = action()
     pending.ok(value, version)
     return value
 
 
 @contextmanager
-def _otherwise_recorded(pending: Pending) -> Iterator[None]:
+def otherwise_recorded(pending: Pending) -> Iterator[None]:
     """Write down an ending that is not a result, and let it go on."""
     try:
         yield
