@@ -12,8 +12,6 @@ from contextlib import closing, suppress
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from kazoo.exceptions import NoNodeError
-
 from app.consistency.engine import observed
 from app.consistency.engine.replicas import Replicas
 from app.consistency.engine.versions import UNWRITTEN, Versioned, decode
@@ -70,9 +68,7 @@ class LiveReplicas:
 
     def _create(self) -> None:
         """The object, if enough live workers would serve it. Raises BadSettingError."""
-        served: list[str] = []
-        with suppress(NoNodeError):  # no worker has ever been here
-            served = zk.wait(self._client.get_children_async(paths.HOSTS), zk.Deadline(zk.STEP_S))
+        served = zk.names_below(self._client, paths.HOSTS, zk.Deadline(zk.STEP_S))
         if len(served) < self._quorum.w:
             raise BadSettingError(
                 f"--watch: of {self._quorum.n} replicas {len(served)} have a live host, and a write needs "

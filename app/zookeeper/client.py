@@ -208,6 +208,13 @@ def get_all(
     return found
 
 
+def names_below(client: KazooClient, path: str, deadline: Deadline) -> list[str]:
+    """A znode's children; none where there is no such znode. Raises one of NO_REPLY."""
+    with suppress(NoNodeError):
+        return list(wait(client.get_children_async(path), deadline))
+    return []
+
+
 def subtree(client: KazooClient, roots: Sequence[str], deadline: Deadline) -> list[str]:
     """Those of ``roots`` that are there, and all below them, the deepest first. Raises one of NO_REPLY."""
     found: list[str] = []

@@ -118,14 +118,8 @@ class ForgetfulDisk:
         """What was not synced is gone or torn. The processes must have ended."""
         self.root.forget(self.choose)
 
-    def trouble(self) -> None:
-        """A call goes wrong, or takes longer."""
-        self.troubled_s = max(self.troubled_s, time.monotonic() + self.delay_s)
-
     def fails(self) -> bool:
         """This time."""
-        if self.is_failing:
-            self.trouble()
         return self.is_failing and self.choose.random() < 0.5
 
     def replace(self) -> None:
@@ -201,7 +195,6 @@ class ProcessFiles:
         """At the end: nothing here seeks. A part, now and then."""
         file = self._file(handle)
         if self._disk.is_full:
-            self._disk.trouble()
             raise OSError(errno.ENOSPC, "No space left on device")
         part = len(data) if self._disk.choose.random() < 0.9 else (len(data) + 1) // 2
         file.data += bytes(data[:part])
@@ -211,8 +204,6 @@ class ProcessFiles:
     def fsync(self, handle: int, /) -> None:
         """Others run before it has happened, and before its caller knows."""
         path, node = self._open[handle]
-        if self._disk.delay_s:
-            self._disk.trouble()
         eventlet.sleep(self._disk.delay_s + self._disk.choose.uniform(*_SYNC_S))
         self._go_on()
         if self._disk.fails():
@@ -271,6 +262,8 @@ class ProcessFiles:
         return node
 
     def _go_on(self) -> None:
-        """A process that has ended does nothing more: its green threads end here."""
+        """Before each call. A process that has ended does nothing more: its green threads end here."""
         if self._has_ended:
             raise GreenletExit
+        if (disk := self._disk).is_full or disk.is_failing or disk.delay_s:
+            disk.troubled_s = max(disk.troubled_s, time.monotonic() + disk.delay_s)

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from eventlet import tpool
-from kazoo.exceptions import NoNodeError
 
 from app.consistency.engine.transactions import read_outcome
 from app.demo.servers import Servers, ServersError
@@ -174,9 +173,7 @@ def left_over(client: Any, site: Site, known: set[str]) -> dict[str, list[str]]:
     """
 
     def children(path: str) -> list[str]:
-        with suppress(NoNodeError):  # forgotten since we saw it
-            return list(zk.wait(client.get_children_async(path), zk.Deadline(_STEP_S)))
-        return []
+        return zk.names_below(client, path, zk.Deadline(_STEP_S))
 
     def is_aborted(job_id: str) -> bool:
         """Its record says that it never will be: a retry has to find that."""

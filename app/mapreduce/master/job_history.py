@@ -174,10 +174,7 @@ class JobHistory:
         return sorted((int(one["number"]), one["id"]) for one in fits if one is not None)
 
     def _names(self, path: str) -> list[str]:
-        try:
-            return list(zk.wait(self._client.get_children_async(path), zk.Deadline(zk.STEP_S)))
-        except NoNodeError:
-            return []
+        return zk.names_below(self._client, path, zk.Deadline(zk.STEP_S))
 
     # -- forgetting --
 
