@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from lab.interrupts import Interrupts
-from lab.kubectl import ClusterError, TooSlow
+from lab.kubectl import ClusterError, TooSlow, run
 from proof.cluster.namespace import Corner, corner, say
 
 OVERLAY = "kubectl kustomize --load-restrictor LoadRestrictionsNone k8s/{} | kubectl {} -f -"
@@ -65,6 +65,8 @@ def uploading(its: Corner, patience_s: int, node: str = "") -> Iterator[None]:
         uploads = beside.submit(its.run, line, given=script)
         try:
             its.until("kubectl exec client -- ls /tmp", lambda said: "begun" in said or uploads.done())
+            if uploads.done():
+                uploads.result()  # it has failed, and no fault need be waited for
             yield
         finally:
             its.run("kubectl exec client -- touch /tmp/enough")
@@ -102,8 +104,10 @@ def lose_the_masters_node(its: Corner) -> None:
     node = its.until(MASTERS_NODE, lambda said: said.strip() in its.nodes)
     with uploading(its, 60, next(one for one in its.nodes if one != node)):
         its.run(f"docker pause {node}")
-        its.rest(SILENT_S)
-        its.run(f"docker unpause {node}")
+        try:
+            its.rest(SILENT_S)
+        finally:  # also after Ctrl-C: the cleaning would wait for its pods
+            run(["docker", "unpause", node], Interrupts(), show=True)
         its.run(READY)
 
 
@@ -167,6 +171,7 @@ def run_all(image: str | None) -> str:
             verdict = "violated" if at and not slow else "in doubt"
             print(f"VERDICT {verdict}: {at or 'nothing could be tried'}: {error}{FASTER if slow else ''}")
             return verdict
-    took = f"{len(STEPS)} steps in {time.monotonic() - began:.0f} s"
+    skipped = 0 if its.nodes else 1
+    took = f"{len(STEPS) - skipped} steps in {time.monotonic() - began:.0f} s"
     print(f"VERDICT held: {took}, and nothing is left of them")
     return "held"

@@ -75,3 +75,4 @@ with ThreadPoolExecutor(AT_ONCE) as beside:
     waits = np.concatenate([*beside.map(upload_on, range(AT_ONCE))])
 taken_s, done_s = waits.max(axis=0)
 print(f"{len(waits)} uploads: each was taken within {taken_s:.0f} s, and right within {done_s:.0f} s more")
+sys.exit(f"that is later than {PATIENCE_S:g} s" if taken_s > PATIENCE_S else 0)

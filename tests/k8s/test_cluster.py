@@ -53,7 +53,7 @@ def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go
     status, output, errors = kind.run("cluster", module="proof")
     commands = given(kind)
     assert status == 0, errors
-    assert re.fullmatch(r"VERDICT held: 9 steps in \d+ s, and nothing is left of them\n", output)
+    assert re.fullmatch(r"VERDICT held: 8 steps in \d+ s, and nothing is left of them\n", output)
     assert "17 uploads: each was taken" in errors
     for line in lines_of("README.md"):
         typed = line.replace("exec -it", "exec")
