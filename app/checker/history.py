@@ -75,7 +75,7 @@ class Operation:
         return self.ended_ns < other.invoked_ns
 
     def to_json(self) -> str:
-        fields = asdict(self)
+        fields = {name: getattr(self, name) for name in self.__slots__}  # asdict would copy each deeply
         if not self.answered_by:
             del fields["answered_by"]
         if self.op != "cas":

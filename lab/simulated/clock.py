@@ -58,7 +58,7 @@ class SimulatedProcess:
         self.is_held = False
         timers, self._timers = self._timers, []
         for timer in timers:
-            hubs.get_hub().add_again(timer, self)
+            hubs.get_hub().add(timer, 0.0, self)
 
     def kill(self) -> None:
         """It never does anything any more."""
@@ -114,15 +114,14 @@ class Hub(BaseHub):  # type: ignore[misc]  # eventlet has no annotations
         self.outside: object = self.listeners[self.READ]  # while this is true, somebody there is waited for
 
     def add_timer(self, timer: Any) -> float:
-        due: float = self.now_s + max(0.0, timer.seconds)
-        self._number += 1
-        heapq.heappush(self._agenda, (due, self._number, timer, self.acting))
-        return due
+        return self.add(timer, timer.seconds, self.acting)
 
-    def add_again(self, timer: Any, process: SimulatedProcess) -> None:
-        """One that was due while its process stood still."""
+    def add(self, timer: Any, seconds: float, process: SimulatedProcess | None) -> float:
+        """In this process' name; returns when it is due."""
+        due = self.now_s + seconds if seconds > 0 else self.now_s
         self._number += 1
-        heapq.heappush(self._agenda, (self.now_s, self._number, timer, process))
+        heapq.heappush(self._agenda, (due, self._number, timer, process))
+        return due
 
     def timer_canceled(self, timer: Any) -> None:
         """It is left where it is, and passed over when its time comes."""

@@ -9,13 +9,16 @@ would make one thing more true, at several times the cost; that loop is tested o
 import random
 from collections import defaultdict
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
 import eventlet
+from eventlet.semaphore import Semaphore
 from kazoo.client import KazooClient
 from kazoo.exceptions import ZookeeperError
 from kazoo.handlers.eventlet import SequentialEventletHandler
+from kazoo.handlers.utils import AsyncResult
 from kazoo.protocol.connection import CLOSE_RESPONSE, ConnectionHandler
 from kazoo.protocol.serialization import ReplyHeader, Transaction, int_int_struct, write_string
 from kazoo.protocol.states import KeeperState
@@ -176,11 +179,31 @@ def _size(request: Any) -> int:
 _PAUSE_S, _LONGEST_PAUSE_S = 0.05, 0.3
 
 
+class _Condition(nullcontext[None]):
+    """As threading's, for green threads: they need no lock, and it would take a tenth of a run's time."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._waiting: list[Any] = []
+
+    def wait(self, seconds: float | None) -> None:
+        self._waiting.append(woken := Semaphore(0))
+        if seconds != 0:  # else nobody else gets a turn
+            woken.acquire(timeout=seconds)
+
+    def notify_all(self) -> None:
+        for woken in self._waiting:
+            woken.release()
+
+
 class _Handler(SequentialEventletHandler):  # type: ignore[misc]  # kazoo has no annotations
     """kazoo's, but that starting a thread doesn't wait for it: the hub starts some, and can't wait."""
 
     def spawn(self, func: Callable[..., Any], *args: Any, **options: Any) -> Any:
         return eventlet.spawn(func, *args, **options)
+
+    def async_result(self) -> Any:
+        return AsyncResult(self, _Condition, self.timeout_exception)
 
 
 class Client(KazooClient):  # type: ignore[misc]  # kazoo has no annotations

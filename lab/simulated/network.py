@@ -7,6 +7,9 @@ from dataclasses import dataclass
 from math import inf
 from typing import Any
 
+from eventlet.hubs import get_hub
+from eventlet.hubs.timer import Timer
+
 from app.demo.faults import Fault
 from lab.simulated.clock import SimulatedProcess, acting, after, now_s
 
@@ -154,16 +157,16 @@ class Channel:
     def __init__(self, line: SimulatedLink, direction: str, deliver: Callable[[Any], object]) -> None:
         self._line, self._direction, self._deliver = line, direction, deliver
         self._at = line.process if direction == "replies" else None  # where messages arrive
-        self._last_s = 0.0
+        self._hub, self._last_s = get_hub(), 0.0
         self._under_way: deque[Any] = deque()
         self.held: deque[Any] = deque()
         self._closed = False
 
     def send(self, message: Any) -> None:
-        self._last_s = max(self._last_s, now_s() + self._line.takes_s())
+        hub = self._hub
+        self._last_s = max(self._last_s, hub.now_s + self._line.takes_s())
         self._under_way.append(message)
-        with acting(None):  # it arrives, whatever becomes of its sender
-            after(self._last_s - now_s(), self._arrive)
+        hub.add(Timer(0, self._arrive), self._last_s - hub.now_s, None)  # whatever becomes of its sender
 
     def opened(self) -> None:
         """What was held arrives now, in order, and nothing overtakes it."""
