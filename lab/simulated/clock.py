@@ -58,7 +58,7 @@ class SimulatedProcess:
         self.is_held = False
         timers, self._timers = self._timers, []
         for timer in timers:
-            hubs.get_hub().add(timer, 0.0, self)
+            hubs.get_hub().appoint(timer, 0.0, self)
 
     def kill(self) -> None:
         """It never does anything any more."""
@@ -114,9 +114,9 @@ class Hub(BaseHub):  # type: ignore[misc]  # eventlet has no annotations
         self.outside: object = self.listeners[self.READ]  # while this is true, somebody there is waited for
 
     def add_timer(self, timer: Any) -> float:
-        return self.add(timer, timer.seconds, self.acting)
+        return self.appoint(timer, timer.seconds, self.acting)
 
-    def add(self, timer: Any, seconds: float, process: SimulatedProcess | None) -> float:
+    def appoint(self, timer: Any, seconds: float, process: SimulatedProcess | None) -> float:
         """In this process' name; returns when it is due."""
         due = self.now_s + seconds if seconds > 0 else self.now_s
         self._number += 1

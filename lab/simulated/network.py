@@ -166,7 +166,7 @@ class Channel:
         hub = self._hub
         self._last_s = max(self._last_s, hub.now_s + self._line.takes_s())
         self._under_way.append(message)
-        hub.add(Timer(0, self._arrive), self._last_s - hub.now_s, None)  # whatever becomes of its sender
+        hub.appoint(Timer(0, self._arrive), self._last_s - hub.now_s, None)  # whatever becomes of its sender
 
     def opened(self) -> None:
         """What was held arrives now, in order, and nothing overtakes it."""
