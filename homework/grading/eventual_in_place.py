@@ -8,7 +8,7 @@ from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError
 
 from app.consistency import eventual as ours
 from app.consistency.eventual import encoded, parse_leniently
-from app.errors import InDoubt, Refused
+from app.errors import InDoubt
 from app.zookeeper import client as zk
 from homework import eventual as answer
 
@@ -25,7 +25,6 @@ class _Znode:
     def __init__(self, client: KazooClient, deadline: zk.Deadline) -> None:
         self._client, self._deadline = client, deadline
         self.mzxid = -1
-        self.unanswered = False
 
     def read(self) -> tuple[dict[str, Any], int]:
         data, version, _ = ours._read(self._client, self._deadline)  # noqa: SLF001 (we stand in its place)
@@ -38,19 +37,14 @@ class _Znode:
             self.mzxid = ours._write(self._client, expected, data, self._deadline).mzxid  # noqa: SLF001 (the same)
         except (BadVersionError, NodeExistsError, NoNodeError):
             return False
-        except zk.NO_REPLY:
-            self.unanswered = True
-            raise
         return True
 
 
 def publish(client: KazooClient, change: Mapping[str, Any], *, timeout_s: float = 5.0) -> ours.Copy:
-    """The answer's ``publish``, with our endings: what got no reply is refused, or in doubt."""
+    """The answer's ``publish``, in doubt without a reply: how soon it may give up is no part of it."""
     znode = _Znode(client, zk.Deadline(timeout_s))
     try:
         written = answer.publish(znode, dict(change))
     except zk.NO_REPLY as error:
-        if znode.unanswered or znode.mzxid >= 0:  # it may read again after its write
-            raise InDoubt(f"no answer whether {change} was published", ask_again=change) from error
-        raise Refused(f"ZooKeeper didn't answer: {change} was not published") from error
+        raise InDoubt(f"no answer whether {change} was published", ask_again=change) from error
     return ours.Copy(znode.mzxid, written)
