@@ -60,7 +60,7 @@ def uploading(its: Corner, patience_s: int, node: str = "") -> Iterator[None]:
     its.run("kubectl delete pod client --ignore-not-found --now")
     its.run(f"kubectl run client --image={its.image} --overrides='{place}' {IDLE}")
     its.run("kubectl wait --for=condition=Ready pod/client --timeout=60s")
-    line = f"kubectl exec -i client -- python3 - {URL} {patience_s}"
+    line = f"kubectl exec -i client -- python3 - {URL} /tmp {patience_s}"
     with ThreadPoolExecutor(1) as beside:
         uploads = beside.submit(its.run, line, given=script)
         try:

@@ -1,4 +1,4 @@
-"""``python3 - URL SECONDS``, in a pod of its own: uploads to the URL, from /tmp/begun until /tmp/enough.
+"""``python3 - URL FOLDER SECONDS``, in a pod: uploads to the URL, from FOLDER/begun until FOLDER/enough.
 
 Four at a time, without a pause. Each has to be taken within so many seconds, and to end right, to the pixel.
 What is not acknowledged is sent again with the same ``Idempotency-Key``, as README tells a client to; with
@@ -17,7 +17,7 @@ import httpx
 import numpy as np
 from PIL import Image
 
-URL, PATIENCE_S = sys.argv[1], float(sys.argv[2])
+URL, FOLDER, PATIENCE_S = sys.argv[1], Path(sys.argv[2]), float(sys.argv[3])
 AT_ONCE = 4
 # No connection is kept: the service leads each new one to who is the master by then, or to a pod that was it
 # and can't answer.
@@ -51,7 +51,7 @@ def one() -> tuple[float, float]:
     while "job_id" not in stored:
         key = {"Idempotency-Key": str(uuid.uuid4())}
         stored = insist("POST", "/upload", sent + PATIENCE_S, files=files, headers=key).json()
-    Path("/tmp/begun").touch()
+    (FOLDER / "begun").touch()
     taken = time.monotonic()
     deadline = taken + 2 * PATIENCE_S  # they may go more than once
     while (job := insist("GET", f"/jobs/{stored['job_id']}", deadline).json())["state"] != "done":
@@ -66,7 +66,7 @@ def one() -> tuple[float, float]:
 
 def upload_on(_: int) -> list[tuple[float, float]]:
     waits = [one()]
-    while not Path("/tmp/enough").exists():
+    while not (FOLDER / "enough").exists():
         waits.append(one())
     return waits
 

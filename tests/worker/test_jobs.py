@@ -85,9 +85,9 @@ def test_the_list_of_jobs_goes_on_page_by_page_under_another_master_too(cluster)
 @pytest.mark.whole
 def test_what_make_test_cluster_uploads_ends_right(cluster, tmp_path):
     """Its script runs in a pod, where no test sees it."""
-    enough = tmp_path / "enough"
-    enough.touch()
+    (tmp_path / "enough").touch()
     script = (ROOT / "proof/cluster/uploader.py").read_text(encoding="utf-8")
-    done = python("-", cluster.master_url(), enough, "60", input=script)
+    done = python("-", cluster.master_url(), tmp_path, "60", input=script)
 
-    assert (done.returncode, done.stdout, done.stderr) == (0, "4\n", "")
+    assert (done.returncode, done.stdout.partition(":")[0], done.stderr) == (0, "4 uploads", "")
+    assert (tmp_path / "begun").exists()
