@@ -61,6 +61,13 @@ class Simulated(Surroundings):
         return Client(self.ensemble, line, chroot=slash + chroot, timeout=timeout, servers=servers)
 
 
+def _mode(server: SimulatedServer) -> str | None:
+    """A server that is down, paused, partitioned or still catching up serves no client and has no mode."""
+    if not (server.in_touch and server.serves):
+        return None
+    return "leader" if server.leads else "follower"
+
+
 class _Servers(Servers):
     """The same orders as to a laboratory."""
 
@@ -70,7 +77,7 @@ class _Servers(Servers):
 
     def status(self) -> list[ServerStatus]:
         return [
-            ServerStatus(one.number, host, "leader" if one.leads else "follower", None, None)
+            ServerStatus(one.number, host, _mode(one), None, None)
             for one, host in zip(self._ensemble.servers, self._hosts, strict=True)
         ]
 

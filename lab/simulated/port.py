@@ -1,12 +1,12 @@
 """The page of a laboratory in one process, behind a real port of this machine."""
 
-import io
 import json
 import os
+import tempfile
 from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import eventlet
 from eventlet import hubs, wsgi
@@ -25,6 +25,7 @@ from lab.workers import of_all
 
 _READY_S = 60.0  # virtual: some three, on any machine
 _FORM_BYTES = 1 << 16  # round an upload
+_BLOCK_BYTES = 1 << 16  # a larger request body is kept in a file
 
 
 def run(wanted: int, workers: int, *, as_json: bool) -> int:
@@ -55,13 +56,23 @@ def run(wanted: int, workers: int, *, as_json: bool) -> int:
 
 def _answer(laboratory: Laboratory, environ: dict[str, Any], start: Callable[..., Any]) -> Iterable[bytes]:
     """As a WSGI application: the master's answer. Where there is none, the connection breaks."""
+    most_bytes = laboratory.machines["worker-1"].local.max_upload_bytes + _FORM_BYTES
     try:
-        # Read here, since a worker of this laboratory waits for no socket.
-        most_bytes = laboratory.machines["worker-1"].local.max_upload_bytes + _FORM_BYTES
-        environ["wsgi.input"] = io.BytesIO(environ["wsgi.input"].read(most_bytes))
-        answer = laboratory.ask(environ)
+        # The body is read here, because a worker of this laboratory cannot wait for a socket. The worker
+        # admits an upload only afterwards, so any number of bodies can be here at once.
+        with tempfile.SpooledTemporaryFile(_BLOCK_BYTES) as body:
+            _copy(environ["wsgi.input"], body, most_bytes)
+            body.seek(0)
+            environ["wsgi.input"] = body
+            answer = laboratory.ask(environ)
     except ConnectionError:
         wsgi.WSGI_LOCAL.already_handled = True
         return ()
     start(*answer.head)
     return answer
+
+
+def _copy(source: IO[bytes], target: IO[bytes], most_bytes: int) -> None:
+    while most_bytes > 0 and (block := source.read(min(_BLOCK_BYTES, most_bytes))):
+        target.write(block)
+        most_bytes -= len(block)
