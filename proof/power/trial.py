@@ -7,9 +7,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from threading import Event, Thread
 from typing import Literal
 
 from app.checker.verdict import Verdict
@@ -28,6 +31,7 @@ _PARTS = ("app", "lab", "proof", "docs/examples")
 # How many times as long as its processor time a simulation may last, on a machine with much else to do; and
 # beyond that, in seconds, for the seeds that it is at when its time is over.
 _BUSY, _GRACE_S = 20, 300.0
+_PROGRESS_S = 10.0
 
 Ending = Literal["convicted", "survived", "undecided", "crashed", "timeout"]
 _ENDINGS: dict[int, Ending] = {0: "survived", 1: "convicted", 4: "undecided"}
@@ -112,14 +116,41 @@ def _names(mutant: Mutant) -> set[str]:
     return {mutant.name, mutant.world, f"{mutant.world}/{mutant.name}"}
 
 
+@contextmanager
+def progress(label: str, seconds: float, every_s: float = _PROGRESS_S) -> Iterator[None]:
+    """Report on standard error that a trial has started, and then regularly that it is still running.
+
+    Args:
+        label: Names the trial.
+        seconds: The trial's limit, in processor time for each core.
+        every_s: The elapsed time between two reports.
+    """
+    finished, started_s = Event(), time.monotonic()
+
+    def report() -> None:
+        while not finished.wait(every_s):
+            elapsed_s = time.monotonic() - started_s
+            print(f"power: {label}: still running after {elapsed_s:.0f} s", file=sys.stderr, flush=True)
+
+    print(f"power: {label}: up to {seconds:g} s of processor time per core", file=sys.stderr, flush=True)
+    reporter = Thread(target=report, daemon=True)
+    reporter.start()
+    try:
+        yield
+    finally:
+        finished.set()
+        reporter.join()
+
+
 def all_of(mutants: Sequence[Mutant], seconds: float, first: int, histories: Path | None) -> list[Trial]:
     """One after the other, since each keeps all cores busy; each is told of as it ends.
 
     ``histories``: a folder for them. Raises DoesNotApply.
     """
     trials = []
-    for mutant in mutants:
-        with tempfile.TemporaryDirectory(prefix="power-") as den:
+    for number, mutant in enumerate(mutants, 1):
+        label = f"trial {number} of {len(mutants)}, {mutant.world}/{mutant.name}"
+        with progress(label, seconds), tempfile.TemporaryDirectory(prefix="power-") as den:
             apply(mutant.patch, copy_of_the_tree(Path(den), _PARTS))
             trials.append(simulated(mutant, Path(den), seconds, first))
             if histories is not None:

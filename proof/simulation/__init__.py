@@ -2,6 +2,7 @@
 
 simulated_stage  what every world stands on, and what harms it
 worlds           one file for each; another week has its demo
+scenarios        the scripted fault schedules of the workload ``recovery``
 command          a process for each run; report: what came of it
 """
 
@@ -14,6 +15,7 @@ from app.errors import BadSettingError
 from app.system import IN_WSL, IS_POSIX, REPEATABLE, begin_again
 from lab.weeks import scripts
 from proof.common import folder, number_of
+from proof.simulation.processors import usable_processors
 
 SUMMARY = "Seed after seed on a simulated ensemble, in virtual time; then: was a promise broken?"
 _FILES = (Path(__file__).parent / "worlds").glob("*_world.py")
@@ -21,6 +23,7 @@ WORLDS = tuple(sorted(file.stem.removesuffix("_world") for file in _FILES))
 # Of other weeks the demos are worlds.
 THEIRS = tuple(name for name in scripts() if name not in WORLDS)
 SECONDS = 60.0
+_WITH_WORKERS = {"worker", "update", "recovery"}
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -36,7 +39,13 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     add("--seed", type=int, metavar="N", help="this one only")
     add("--timeline", type=Path, metavar="FILE", help="where to draw what broke, as a page for a browser")
     add("--export", type=folder, metavar="FOLDER", help="write every history there, one file each")
-    add("--processes", type=processes, default=os.cpu_count() or 1, metavar="K", help="at once (all cores)")
+    add(
+        "--processes",
+        type=processes,
+        default=usable_processors(),
+        metavar="K",
+        help="run K seeds at once (default: one for each usable processor)",
+    )
     add("--json", action="store_true", help="one JSON object instead of the report")
     add("--no-shrink", action="store_false", dest="shrink", help="leave what broke as it was")
     small = parser.add_argument_group("with --seed, what shrinking has left of it")
@@ -60,8 +69,8 @@ def run(options: argparse.Namespace) -> str:
     from proof.simulation.command import simulate
 
     options.worlds = options.worlds or list(WORLDS)
-    if not IS_POSIX and {"worker", "update"} & {*options.worlds}:
-        options.worlds = [world for world in options.worlds if world not in ("worker", "update")]
+    if not IS_POSIX and _WITH_WORKERS & {*options.worlds}:
+        options.worlds = [world for world in options.worlds if world not in _WITH_WORKERS]
         message = f"no world of the worker: {IN_WSL}"
         if not options.worlds:
             raise BadSettingError(message)

@@ -25,6 +25,7 @@ from proof.power.trial import RESULTS, worth
 from proof.simulation import report
 from proof.simulation.in_process import broken_off, play_here, world
 from proof.simulation.report import Tally, shrunk
+from proof.simulation.scratch import remove_scratch_folders
 from proof.simulation.simulated_stage import Played, Script
 
 # Between two lines of progress: on a terminal, where each takes the place of the last; and in a log.
@@ -36,6 +37,7 @@ def simulate(options: argparse.Namespace) -> str:
     progress = _Progress(options)
     tallies = {world: Tally(world) for world in options.worlds}
     began_s = time.monotonic()
+    is_timed = options.seeds is None and options.seed is None
 
     def spent_s() -> float:
         if options.cpu:
@@ -43,10 +45,16 @@ def simulate(options: argparse.Namespace) -> str:
         return time.monotonic() - began_s
 
     def enough() -> bool:
-        late = options.seeds is None and spent_s() >= options.seconds
+        late = is_timed and spent_s() >= options.seconds
         return late or any(one.broken for one in tallies.values())
 
-    for played, seconds in play_all(_scripts(options, tallies), options.processes, enough):
+    runs = play_all(
+        _scripts(options, tallies),
+        options.processes,
+        enough,
+        cpu_left_s=lambda: options.seconds - spent_s() if is_timed and options.cpu else None,
+    )
+    for played, seconds in runs:
         tallies[played.script.world].add(played, seconds)
         if options.export:
             report.keep(played, options.export)
@@ -88,7 +96,9 @@ def _scripts(options: argparse.Namespace, tallies: dict[str, Tally]) -> Iterator
 
 def _kept(found: Played, options: argparse.Namespace) -> Played:
     """Make it small, write it down, and say how to repeat it."""
-    if options.shrink and options.seed is None:
+    if (
+        options.shrink and options.seed is None and found.script.world != "recovery"
+    ):  # its schedules are fixed
         print(f"{found.script.world}, seed {found.script.seed}: violated; making it smaller", file=sys.stderr)
         found = shrunk(found, play_one, time.monotonic)
     path = report.keep(found, Path(RESULTS))
@@ -135,26 +145,40 @@ _PROCESSES: Any = multiprocessing.get_context("fork" if IS_POSIX else "spawn")
 
 
 def play_all(
-    scripts: Iterator[Script], at_once: int, enough: Callable[[], bool]
+    scripts: Iterator[Script],
+    at_once: int,
+    enough: Callable[[], bool],
+    cpu_left_s: Callable[[], float | None] = lambda: None,
 ) -> Iterator[tuple[Played, float]]:
-    """Play scripts side by side, until there are no more, or ``enough()``.
+    """Run scripts in parallel until none is left or the time is over. Unfinished runs are then discarded.
 
-    Yields what came of each, and the seconds of processor time that it took.
+    Args:
+        scripts: The runs to start, in order.
+        at_once: How many runs may be in progress at the same time.
+        enough: Says whether to stop now. It is also asked while runs are in progress.
+        cpu_left_s: The processor time that a run starting now may use, or None for no limit. The search
+            stops when a run reaches its limit. Windows has no timer for this and ignores it.
+
+    Yields:
+        The result of each finished run, and the seconds of processor time that it took.
     """
     running: dict[Connection, tuple[Script, BaseProcess, float]] = {}
     try:
         while True:
             while len(running) < at_once and not enough() and (script := next(scripts, None)) is not None:
-                result, process = _start(script)
+                result, process = _start(script, cpu_left_s())
                 running[result] = script, process, time.monotonic()
-            if not running:
+            if not running or enough():
                 return
             ready = wait(list(running), 0.5)
             for result, (script, process, began_s) in list(running.items()):
                 lasted_s = time.monotonic() - began_s
                 if result in ready or lasted_s > _MOST_S:
                     del running[result]
-                    yield _told(script, result, process, lasted_s)
+                    outcome = _told(script, result, process, lasted_s)
+                    if IS_POSIX and process.exitcode == -signal.SIGPROF:
+                        return
+                    yield outcome
     finally:
         for result, (_, process, _) in running.items():
             _end(result, process)
@@ -165,10 +189,10 @@ def play_one(script: Script) -> Played:
     return next(play_all(iter([script]), 1, lambda: False))[0]
 
 
-def _start(script: Script) -> tuple[Connection, BaseProcess]:
+def _start(script: Script, cpu_s: float | None) -> tuple[Connection, BaseProcess]:
     world(script.world)  # once: it takes as long as half a run
     reading, writing = _PROCESSES.Pipe(duplex=False)
-    process = _PROCESSES.Process(target=_in_the_child, args=(script, writing))
+    process = _PROCESSES.Process(target=_in_the_child, args=(script, writing, cpu_s))
     process.start()
     writing.close()
     return reading, process
@@ -192,9 +216,11 @@ def _end(result: Connection, process: BaseProcess) -> None:
     result.close()
     process.kill()
     process.join()
+    if process.pid is not None:
+        remove_scratch_folders(process.pid)
 
 
-def _in_the_child(script: Script, result: Connection) -> None:
+def _in_the_child(script: Script, result: Connection, cpu_s: float | None) -> None:
     """Never returns: what a fork inherits is not to be run twice."""
     try:
         # What is played may print: a person may read it, and the parent's report is for a program.
@@ -203,7 +229,7 @@ def _in_the_child(script: Script, result: Connection) -> None:
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent ends us
         Thread(target=_end_with_the_parent, daemon=True).start()
         gc.disable()  # a run is short; collecting would copy all that was imported, a tenth of its time
-        _limit()
+        _limit(cpu_s)
         result.send((play_here(script), time.process_time()))
     finally:
         os._exit(0)
@@ -216,9 +242,12 @@ def _end_with_the_parent() -> None:
     os._exit(1)
 
 
-def _limit() -> None:
+def _limit(cpu_s: float | None) -> None:
     if IS_POSIX:
         import resource
 
         resource.setrlimit(resource.RLIMIT_AS, (_MOST_BYTES, _MOST_BYTES))
         resource.setrlimit(resource.RLIMIT_CPU, (_MOST_PROCESSOR_S, _MOST_PROCESSOR_S))
+        if cpu_s is not None:
+            signal.signal(signal.SIGPROF, signal.SIG_DFL)  # the signal ends the process
+            signal.setitimer(signal.ITIMER_PROF, max(cpu_s, 0.001))  # 0 would switch the timer off

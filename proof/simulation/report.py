@@ -101,6 +101,8 @@ def verdict(tallies: list[Tally]) -> Verdict:
     seeds, operations = sum(one.seeds for one in tallies), sum(one.operations for one in tallies)
     hours = sum(one.simulated_s for one in tallies) / 3600
     faults = sum(sum(one.faults.values()) for one in tallies)
+    if not seeds:
+        return Verdict("in doubt", "no seed finished in the time allowed: raise --seconds, or use --seeds")
     if not operations:
         return Verdict("in doubt", "nothing was done, so nothing was shown")
     what = f"{operations:,} operations, {faults:,} faults, {hours:.1f} simulated hours"

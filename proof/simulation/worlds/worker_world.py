@@ -8,7 +8,6 @@ changes meanwhile. In the end all is healed, every job ends, and everything that
 import gc
 import json
 import shutil
-import tempfile
 import time
 import uuid
 from collections.abc import Callable, Iterator
@@ -33,6 +32,7 @@ from lab.simulated import tree
 from proof.chaos import audit
 from proof.chaos.audit import Violation
 from proof.common.patience import until
+from proof.simulation.scratch import scratch_folder
 from proof.simulation.simulated_stage import Played, Script, SimulatedStage
 from proof.simulation.worlds.worker_hosts import Host, copy_slowly
 from proof.simulation.worlds.worker_judge import LogJudge, left_in_the_store, leftovers, of_users
@@ -117,13 +117,8 @@ def play(script: Script, beside: Callable[[World], Any] = lambda world: None) ->
     """``beside``: starts what else is to happen while users upload; returns its green thread, if any."""
     gc.disable()  # a dead process' green threads must not be unwound, and a run is short
     add_jobs()
-    # In memory, where there is such a file system: thousands of files are synced.
-    memory = "/dev/shm" if Path("/dev/shm").is_dir() else None
-    root = Path(tempfile.mkdtemp(prefix="simulated-", dir=memory))
-    try:
+    with scratch_folder() as root:
         return _played(script, root, beside)
-    finally:
-        shutil.rmtree(root, ignore_errors=True)
 
 
 def add_jobs() -> None:

@@ -1,0 +1,42 @@
+"""`--seconds` also ends a seed that is still running, and `make power` reports progress meanwhile."""
+
+import json
+import time
+from pathlib import Path
+
+import pytest
+
+from proof.power.trial import progress
+from tests.commands import python
+from tests.unit.simulation.playing import copy_of_the_code
+
+ENDLESS_WORKLOAD = """
+from pathlib import Path
+from proof.simulation.scratch import scratch_folder
+
+def play(script):
+    with scratch_folder() as folder:
+        Path("scratch.txt").write_text(str(folder))
+        while True:
+            pass
+"""
+
+
+@pytest.mark.whole
+@pytest.mark.parametrize("limit", [["--seconds", "5"], ["--seconds", "1", "--cpu"]], ids=["elapsed", "cpu"])
+def test_an_endless_seed_is_discarded_with_its_files(tmp_path, limit):
+    tree = copy_of_the_code(tmp_path)
+    (tree / "proof/simulation/worlds/endless_world.py").write_text(ENDLESS_WORKLOAD)
+    options = ["--world", "endless", "--processes", "1", "--json", *limit]
+    done = python("-m", "proof", "simulate", *options, cwd=tree, timeout=200)
+    assert (done.returncode, json.loads(done.stdout)["worlds"]["endless"]["seeds"]) == (4, 0)
+    assert not Path((tree / "scratch.txt").read_text()).exists()
+
+
+def test_a_long_trial_keeps_reporting_when_the_output_is_not_a_terminal(capsys):
+    output, deadline = "", time.monotonic() + 60
+    with progress("trial 1 of 2", 60, every_s=0.01):
+        while output.count("trial 1 of 2") < 3 and time.monotonic() < deadline:
+            time.sleep(0.01)
+            output += capsys.readouterr().err
+    assert output.count("trial 1 of 2") >= 3
