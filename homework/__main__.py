@@ -6,33 +6,30 @@ python -m homework autograder PLATFORM NAME: have Gradescope or GitHub do it.
 """
 
 import io
+import json
 import shutil
 import signal
 import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import NoReturn
 
-from app.system import IN_WSL, IS_POSIX
+from app.system import IN_WSL
 from homework.grading import POINTS, answer_trial as trial
+from homework.grading.console import LABELS, report
+from homework.grading.grader import InChildProcesses, possible_steps, results_after_each_step, run_cases
 from homework.grading.handout import write as write_handout
-from homework.grading.pencil import HELD, LOOP_S, functions_of
+from homework.grading.result import StepName
 from lab.console import Parser
 from proof.mutants import TOP
 
 PROGRAM = globals().get("PROGRAM", "python -m homework")  # or as the laboratory was told to run it
-PENCIL_S = 120.0  # for an answer that waits
 TICK_S = 10.0
 _PICTURE = Path("homework-results.html")
-# By the status of a process: SIGKILL and SIGPROF, which Windows has no names for.
-_ENDED = {
-    -9: "it was killed: it takes more memory than there is",
-    -27: f"it goes on for ever: no answer after {LOOP_S:g} s of processor time",
-}
 
 
 def main(argv: Sequence[str]) -> int:
@@ -54,16 +51,52 @@ def main(argv: Sequence[str]) -> int:
     parser.add_argument("name", choices=trial.ASSIGNMENTS, nargs="?", default=first, help=told)
     parser.add_argument("file", nargs="?", type=Path, help="an answer that stands elsewhere")
     parser.add_argument("--simulated", action="store_true", help="as always: no step needs servers")
-    parser.add_argument("--secret", default="", metavar="TEXT", help=trial.SECRET)
+    secrets = parser.add_mutually_exclusive_group()
+    secrets.add_argument("--secret", default="", metavar="TEXT", help=trial.SECRET)
+    secrets.add_argument(
+        "--secret-stdin",
+        action="store_true",
+        help="read the secret from standard input, where the submission cannot see it",
+    )
+    parser.add_argument(
+        "--reveal-secret-runs",
+        action="store_true",
+        help="show the seed and the details of a failure on a secret seed (do not pass them on to students)",
+    )
+    parser.add_argument(
+        "--json",
+        action="store_true",
+        help="print the result so far as one line of JSON after each step; the last line is final",
+    )
+    parser.add_argument(
+        "--timeline",
+        type=Path,
+        default=_PICTURE,
+        metavar="FILE",
+        help=f"where to write the timeline of a violation (default: {_PICTURE})",
+    )
     given = parser.parse_args(argv)
     file = (given.file or own_copy(trial.file_of(given.name))).resolve()
     if not file.is_file():
         parser.error(f"there is no file {file}")
-    possible = len(POINTS) if IS_POSIX or trial.row_of(given.name).world != "worker" else 1
+    possible = possible_steps(given.name)
     if possible < len(POINTS):
         print(f"{parser.prog}: {possible} of {len(POINTS)} steps: {IN_WSL}", file=sys.stderr)
-    with tempfile.TemporaryDirectory(prefix="homework-") as den:
-        return graded(steps(given.name, file, Path(den), given.secret), POINTS[:possible], _progress)
+    with tempfile.TemporaryDirectory(prefix="homework-") as workdir:
+        steps = InChildProcesses(
+            given.name,
+            file,
+            Path(workdir),
+            secret=sys.stdin.read().removesuffix("\n") if given.secret_stdin else given.secret,
+            timeline=given.timeline.resolve(),
+            reveal_secret_runs=given.reveal_secret_runs,
+        )
+        if not given.json:
+            results = results_after_each_step(given.name, steps, possible, _progress)
+            return report(results, lambda: trial.in_round_trips(file, Path(workdir)))
+        for result in results_after_each_step(given.name, steps, possible):
+            print(json.dumps(result.model_dump()), flush=True)  # in ASCII, whatever the console's encoding
+        return int(result.score < result.max_score)
 
 
 def handout(argv: Sequence[str]) -> int:
@@ -92,7 +125,8 @@ def handout(argv: Sequence[str]) -> int:
 
 
 def autograder(argv: Sequence[str]) -> int:
-    from homework.grading import github, gradescope  # the second imports this module
+    from homework.grading import github
+    from homework.instructor import gradescope
 
     parser = Parser(prog=f"{PROGRAM} autograder", description="Write what grades on a platform.")
     parser.add_argument("platform", choices=("gradescope", "github"))
@@ -129,30 +163,10 @@ def own_copy(assignment: Path) -> Path:
     return copy
 
 
-def graded(
-    taken: Iterable[tuple[str, Callable[[], list[str]]]],
-    worth: Sequence[int],
-    progress: Callable[[str], AbstractContextManager[None]],
-) -> int:
-    """Take as many steps as ``worth`` has, until one breaks; returns 0 for full marks, else 1."""
-    score = 0
-    for points, (what, step) in zip(worth, taken, strict=False):
-        with progress(what):
-            parts = step()
-        earned = points * parts.count("") // len(parts)
-        score += earned
-        if complaint := next(filter(None, parts), ""):
-            print(f"BROKEN, {earned} of {points} points\n  {complaint}\nSCORE {score} of {sum(worth)}")
-            return 1
-        print(f"held, {earned} of {points} points")
-    print(f"SCORE {score} of {sum(worth)}: every promise held")
-    return 0
-
-
 @contextmanager
-def _progress(what: str) -> Iterator[None]:
+def _progress(step: StepName) -> Iterator[None]:
     """Say what is done, and from time to time that it goes on."""
-    print(f"{what} ... ", end="", flush=True)
+    print(f"{LABELS[step]} ... ", end="", flush=True)
     began, is_over = time.monotonic(), threading.Event()
 
     def tick() -> None:
@@ -168,31 +182,9 @@ def _progress(what: str) -> Iterator[None]:
         ticking.join()
 
 
-def steps(
-    name: str, file: Path, den: Path, secret: str = ""
-) -> Iterator[tuple[str, Callable[[], list[str]]]]:
-    """Each returns what is wrong with each of its parts, which are worth the same; "" where nothing is."""
-    trial.hand_in(name, file, den)
-    yield "with a pencil", lambda: with_a_pencil(name, file, den)
-    if name == "register":
-        print(trial.in_round_trips(file, den))
-    trial.put_in_place(name, den)
-    into = _PICTURE.resolve()
-    yield "on simulated servers, under faults", lambda: [trial.on_simulated_servers(name, den, into, secret)]
-    yield "in the demo", lambda: [trial.in_the_demo(name, den)]
-
-
 def with_a_pencil(name: str, file: Path, den: Path = TOP) -> list[str]:
     """What is wrong with each function of the answer by itself; "" where nothing is."""
-    status, said = trial.apart(
-        "homework.grading.pencil", name, str(file), str(LOOP_S), den=den, within_s=PENCIL_S
-    )
-    if status is None:
-        ending = f"no answer after {PENCIL_S:g} s: does it wait, or go on for ever?"
-    else:
-        ending = _ENDED.get(status, f"it ended its own process, with status {status}")
-    heard = ["" if line == HELD else line for line in said.splitlines()]
-    return heard + [ending] * (len(functions_of(name)) - len(heard))
+    return [function.message for function in run_cases(name, file, den)]
 
 
 def end(*_: object) -> NoReturn:

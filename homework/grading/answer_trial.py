@@ -6,7 +6,9 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 from contextlib import suppress
+from dataclasses import dataclass
 from hashlib import sha256
 from importlib import import_module
 from importlib.util import find_spec
@@ -18,20 +20,38 @@ from app.errors import BadSettingError
 from app.system import IS_POSIX, REPEATABLE
 from homework import grading
 from homework.grading import Assignment
+from homework.grading.rubric import Run
 from lab.demos import VERDICTS
 from lab.interrupts import ended
 from lab.weeks import inside, parts
 from proof.mutants import TOP, Mutant, copy_of_the_tree
-from proof.power.trial import simulated
+from proof.power.trial import RESULTS, judged
 
 SECRET = "play more seeds, which only who knows it can know: the same for a whole class"
 PARTS = ("app", "lab", "proof", "homework", "docs/examples")
 _SIMULATED_S = 15.0  # of two cores, about
+_SIMULATION_LIMIT_S = 600.0  # elapsed time, on a busy machine
 _DEMO_S = 180.0  # ten on a quiet machine
 _END_S = 30.0
 # All that have cases, ours first; also those within an archive, in a handout.
 _CASES = [module.name for module in iter_modules(grading.__path__) if module.name.endswith("_cases")]
 ASSIGNMENTS = tuple(name.removesuffix("_cases") for name in _CASES)
+
+
+@dataclass(frozen=True, slots=True)
+class Sandbox:
+    """Limits for the processes that run a submission.
+
+    Attributes:
+        account: The user id and group id to run as, or None for the current user. Only root can set it.
+        deadline: The value of ``time.monotonic()`` at which every process is stopped.
+    """
+
+    account: tuple[int, int] | None = None
+    deadline: float = float("inf")
+
+
+UNRESTRICTED = Sandbox()
 
 
 def row_of(name: str) -> Assignment:
@@ -56,15 +76,18 @@ def hand_in(name: str, file: Path, den: Path) -> None:
         ours.write(f"\nimport sys\n\n__path__.append({beside!r})\nsys.path.append({beside!r})\n")
 
 
-def apart(*words: str, den: Path, within_s: float) -> tuple[int | None, str]:
+def apart(*words: str, den: Path, within_s: float, sandbox: Sandbox = UNRESTRICTED) -> tuple[int | None, str]:
     """Run a module of ``den``; returns its status, None if it was late, and what it said.
 
     Nothing stays behind that the answer has started.
     """
     environment = {**os.environ, **REPEATABLE, "PYTHONPATH": str(den), "PYTHONUNBUFFERED": "1"}
+    user, group = sandbox.account or (None, None)
+    within_s = max(0.0, min(within_s, sandbox.deadline - time.monotonic()))
     with TemporaryFile() as said:
         with subprocess.Popen(
             [sys.executable, "-m", *words], cwd=den, env=environment,
+            user=user, group=group, extra_groups=[] if sandbox.account else None,
             stdin=subprocess.DEVNULL, stdout=said, stderr=subprocess.STDOUT, start_new_session=True,
         ) as process:  # fmt: skip
             try:
@@ -100,25 +123,42 @@ def put_in_place(name: str, den: Path) -> None:
             )
 
 
-def on_simulated_servers(name: str, den: Path, into: Path, secret: str = "") -> str:
-    """What broke, and a picture of it as ``into``; empty if nothing did.
+def first_secret_seed(secret: str) -> int:
+    """Return the first of the additional seeds that an instructor's secret selects."""
+    return int.from_bytes(sha256(secret.encode()).digest()[:4])
 
-    With an instructor's ``secret`` there are as many seeds again, for which nobody could write an answer.
+
+def run_simulation(
+    name: str, workdir: Path, first: int, timeline: Path | None, sandbox: Sandbox = UNRESTRICTED
+) -> Run:
+    """Simulate the assignment's number of seeds, with the submission in place of the reference.
+
+    Args:
+        name: The name of the assignment.
+        workdir: A copy of the project that :func:`put_in_place` has prepared.
+        first: The first seed.
+        timeline: Where to write the timeline of a violation, if anywhere.
+        sandbox: The user and the deadline of the simulation.
     """
-    given = row_of(name)
-    answer = Mutant("your answer", given.world, "", Path(os.devnull))
-    firsts = [given.first]
-    if secret:
-        firsts.append(int.from_bytes(sha256(secret.encode()).digest()[:4]))
-    for first in firsts:
-        trial = simulated(answer, den, _SIMULATED_S, first, seeds=given.seeds, shrink=True)
-        if trial.ending != "survived":
-            break
-    else:
-        return ""
-    for timeline in den.glob("simulate-results/*.html"):
-        return f"{trial.sentence}\n  its picture: {_copied(timeline, into)}"
-    return trial.sentence or "no end in ten minutes: is the machine busy, or does an operation never end?"
+    assignment = row_of(name)
+    if sandbox.account:  # the only directory of the copy that the submission may write to
+        (workdir / RESULTS).mkdir(exist_ok=True)
+        os.chown(workdir / RESULTS, *sandbox.account)
+    command = ["proof", "simulate", "--json", "--world", assignment.world, "--seeds", str(assignment.seeds)]
+    command += ["--cpu", "--seconds", f"{_SIMULATED_S:g}", "--from", str(first)]
+    status, output = apart(*command, den=workdir, within_s=_SIMULATION_LIMIT_S, sandbox=sandbox)
+    if status is None:
+        return Run("the simulation did not finish in time: does one of your functions loop or wait for ever?")
+    reports = [line for line in output.splitlines() if line.startswith("{") and '"worlds"' in line]
+    submission = Mutant("your answer", assignment.world, "", Path(os.devnull))
+    trial = judged(submission, status, "\n".join(reports), output, 0.0)
+    if trial.ending == "survived":
+        return Run()
+    drawn = next(workdir.glob(f"{RESULTS}/*.html"), None)
+    copy = str(_copied(drawn, timeline)) if drawn and timeline else None
+    return Run(
+        trial.sentence or f"the simulation exited with status {status}", trial.ending == "convicted", copy
+    )
 
 
 def _copied(picture: Path, into: Path) -> Path:
@@ -131,20 +171,20 @@ def _copied(picture: Path, into: Path) -> Path:
     return into
 
 
-def in_the_demo(name: str, den: Path) -> str:
-    """What its verdict says; empty if it held. One seed: the same answer has the same points everywhere."""
-    words = "lab", "demo", row_of(name).demo, "--protocol", "full", "--simulated", "--seed", "1"
-    status, said = apart(*words, den=den, within_s=_DEMO_S)
-    return f"it had not ended after {_DEMO_S:g} s" if status is None else broken_in_the_demo(status, said)
+def run_demo(name: str, workdir: Path, sandbox: Sandbox = UNRESTRICTED) -> Run:
+    """Run the demo with a fixed seed, so that a submission gets the same points on every machine."""
+    command = "lab", "demo", row_of(name).demo, "--protocol", "full", "--simulated", "--seed", "1"
+    status, output = apart(*command, den=workdir, within_s=_DEMO_S, sandbox=sandbox)
+    return Run("the demo did not finish in time") if status is None else demo_outcome(status, output)
 
 
-def broken_in_the_demo(status: int, said: str) -> str:
-    """Empty if it held."""
-    lines = said.strip().splitlines() or ["without a word"]
+def demo_outcome(status: int, output: str) -> Run:
+    """Interpret the exit status and the output of a demo."""
+    lines = output.strip().splitlines() or ["the demo printed nothing"]
     last = next((line for line in reversed(lines) if line.startswith("VERDICT")), lines[-1])
     if VERDICTS.get(status) == "in doubt":  # where it broke off
         last = ": ".join([*[line for line in lines if line.startswith("Act ")][-1:], last])
-    return "" if status == 0 else last
+    return Run() if status == 0 else Run(last, is_violation=last.startswith("VERDICT violated"))
 
 
 def in_round_trips(file: Path, den: Path) -> str:

@@ -1,17 +1,19 @@
 """An answer graded in this process, where there is no other, as in a browser's tab: the tree is its own."""
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from importlib import import_module
 from io import StringIO
 from pathlib import Path
 from runpy import run_path
 
-from homework.__main__ import graded
-from homework.grading import POINTS
-from homework.grading.answer_trial import broken_in_the_demo, put_in_place, row_of
-from homework.grading.pencil import functions_of, loaded, said_of
+from homework.grading.answer_trial import demo_outcome, put_in_place, row_of
+from homework.grading.console import LABELS, report
+from homework.grading.grader import results_after_each_step
+from homework.grading.pencil import check_functions, loaded
+from homework.grading.result import FunctionResult, StepName
+from homework.grading.rubric import Run
 from lab.demos import DEMOS
 from lab.weeks import EXAMPLES, scripts
 from proof.mutants import TOP
@@ -21,28 +23,42 @@ def grade(name: str, answer: str, steps: int, timeline: str) -> int:
     """Its points and sentences are those of ``python -m homework NAME FILE``."""
     file = TOP / "homework" / f"{name}.py"
     file.write_text(answer, encoding="utf-8")
-    return graded(_steps(name, file, Path(timeline)), POINTS[:steps], _quietly)
+    results = results_after_each_step(name, _InThisProcess(name, file, Path(timeline)), steps, _quietly)
+    return report(results, lambda: _round_trips(file))
 
 
 @contextmanager
-def _quietly(what: str) -> Iterator[None]:
+def _quietly(step: StepName) -> Iterator[None]:
     """What the answer prints goes nowhere."""
-    print(f"{what} ... ", end="", flush=True)
+    print(f"{LABELS[step]} ... ", end="", flush=True)
     with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
         yield
 
 
-def _steps(name: str, file: Path, timeline: Path) -> Iterator[tuple[str, Callable[[], list[str]]]]:
-    yield "with a pencil", lambda: [said_of(cases, file) for cases in functions_of(name)]
-    if name == "register":
-        from homework.grading.register_cases import cost
+class _InThisProcess:
+    """Runs the three steps without child processes."""
 
-        print(cost(loaded(file).Register))
-    put_in_place(name, TOP)
-    _forget()
-    yield "on simulated servers, under faults", lambda: [_on_simulated_servers(name, timeline)]
-    _forget()
-    yield "in the demo", lambda: [_in_the_demo(row_of(name).demo)]
+    def __init__(self, name: str, file: Path, timeline: Path) -> None:
+        self._name, self._file, self._timeline = name, file, timeline
+
+    def cases(self) -> list[FunctionResult]:
+        return list(check_functions(self._name, self._file))
+
+    def simulation(self) -> Run:
+        put_in_place(self._name, TOP)
+        _forget()
+        return _on_simulated_servers(self._name, self._timeline)
+
+    def demo(self) -> Run:
+        _forget()
+        return _in_the_demo(row_of(self._name).demo)
+
+
+def _round_trips(file: Path) -> str:
+    from homework.grading.register_cases import cost
+
+    with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
+        return cost(loaded(file).Register)
 
 
 def _forget() -> None:
@@ -53,18 +69,18 @@ def _forget() -> None:
             del sys.modules[module]
 
 
-def _on_simulated_servers(name: str, timeline: Path) -> str:
+def _on_simulated_servers(name: str, timeline: Path) -> Run:
     given = row_of(name)
     search = import_module("proof.simulation.in_process").search
     said = search(given.world, range(given.first, given.first + given.seeds), timeline, len, shrink=True)
-    return "" if said.outcome == "held" else str(said.sentence)
+    return Run() if said.outcome == "held" else Run(str(said.sentence), said.outcome == "violated")
 
 
-def _in_the_demo(name: str) -> str:
+def _in_the_demo(name: str) -> Run:
     import_module("lab.simulated.__main__").begin(1)
     script = DEMOS.get(name) or scripts()[name]
     said = StringIO()
     with redirect_stdout(said):
         options = ["--protocol", "full", "--simulated", "--seed", "1"]
         status = import_module("app.demo.demo_run").main_of(run_path(str(TOP / script))["DEMO"], options)
-    return broken_in_the_demo(status, said.getvalue())
+    return demo_outcome(status, said.getvalue())

@@ -1,4 +1,4 @@
-"""The first step: ``python -m homework.grading.pencil NAME FILE SECONDS`` prints a line for each function.
+"""The first step: ``python -m homework.grading.pencil NAME FILE SECONDS`` prints JSON for each function.
 
 It is ended when it has taken so many seconds of processor time. What the answer prints goes nowhere.
 """
@@ -16,8 +16,10 @@ from types import ModuleType
 from typing import TextIO
 
 from app.system import IS_POSIX
+from homework.grading import Assignment, Mistake
+from homework.grading.reference import reference_calls
+from homework.grading.result import FunctionResult, FunctionStatus
 
-HELD = "held"  # said aloud, since an answer may end the process before its cases are played
 LOOP_S = 10.0  # of processor time, so that a busy machine doesn't count; a right answer takes one
 _MOST_SAID = 2000  # an answer may return, or raise, any number of letters
 
@@ -30,23 +32,74 @@ def functions_of(name: str) -> Sequence[Cases]:
     return functions
 
 
-def complaint_of(cases: Cases, file: Path) -> str:
-    """What is wrong with one function of the answer in ``file``; empty if nothing is."""
+def function_names(name: str) -> list[str]:
+    """Return the names of the functions that the assignment asks for, in the order of their cases."""
+    replaced, all_cases = _assignment(name).functions.split(", "), functions_of(name)
+    if len(replaced) == len(all_cases):
+        return replaced
+    return [cases.__name__.lstrip("_") for cases in all_cases]
+
+
+def _assignment(name: str) -> Assignment:
+    assignment: Assignment = importlib.import_module(f"homework.grading.{name}_cases").ASSIGNMENT
+    return assignment
+
+
+def check_functions(name: str, file: Path) -> Iterator[FunctionResult]:
+    """Run the test cases in this process, and yield a row for each function, without points."""
+    for function, cases in zip(function_names(name), functions_of(name), strict=True):
+        status, message = _check(_assignment(name), cases, file)
+        details = message if isinstance(message, Mistake) else Mistake(message)
+        yield FunctionResult(
+            name=function,
+            status=status,
+            message=_one_line(message),
+            input=_one_line(details.call),
+            expected=_one_line(details.expected),
+            got=_one_line(details.got),
+        )
+
+
+def _check(assignment: Assignment, cases: Cases, file: Path) -> tuple[FunctionStatus, str]:
+    called: list[str] = []
     try:
-        return next(cases(loaded(file)), "")
+        submission = loaded(file)
+        with reference_calls(assignment, submission) as called:
+            outcome = _worst(cases(submission))
     except SyntaxError as error:
         if error.lineno is None:  # UTF-16, as PowerShell's ">" writes it
-            return f"{file.name} is no text in UTF-8: save it as one"
-        return f"{Path(error.filename or file).name}, line {error.lineno}: {error.msg}"
+            return "failed", f"{file.name} is no text in UTF-8: save it as one"
+        return "failed", f"{Path(error.filename or file).name}, line {error.lineno}: {error.msg}"
     except SystemExit:
-        return "it calls exit: a protocol's decision returns"
+        outcome = "failed", "it calls exit: a protocol's decision returns"
     except Exception as error:  # noqa: BLE001 (it is a student's code, and the sentence is for its author)
-        return _raised(file, error)
+        is_unwritten = isinstance(error, NotImplementedError) or _is_missing(file, error)
+        outcome = "unwritten" if is_unwritten else "failed", _raised(file, error)
+    if called:
+        used = f"{called[0]} of the reference solution ({assignment.ours})"
+        return "uses the reference", f"it uses {used}, so it earns no points: write your own"
+    return outcome
 
 
-def said_of(cases: Cases, file: Path) -> str:
-    """The same on one line."""
-    return " ".join(complaint_of(cases, file)[:_MOST_SAID].split())
+def _worst(mistakes: Iterator[str]) -> tuple[FunctionStatus, str]:
+    """Return the first of the most severe mistakes, so that a small mistake cannot hide a large one."""
+    status: FunctionStatus = "passed"
+    message = ""
+    for mistake in mistakes:
+        if not isinstance(mistake, Mistake) or mistake.severity == "failed":
+            return "failed", mistake
+        if status == "passed" or (status, mistake.severity) == ("wasteful", "nearly correct"):
+            status, message = mistake.severity, mistake
+    return status, message
+
+
+def _one_line(text: str) -> str:
+    # A lone surrogate, which a submission can raise, cannot be written as JSON.
+    return " ".join(text[:_MOST_SAID].split()).encode(errors="replace").decode()
+
+
+def _is_missing(file: Path, error: Exception) -> bool:
+    return isinstance(error, AttributeError) and getattr(error.obj, "__file__", None) == str(file)
 
 
 def loaded(file: Path) -> ModuleType:
@@ -65,7 +118,7 @@ def _raised(file: Path, error: Exception) -> str:
     """Where, in the author's own lines."""
     own = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename) == file]
     where = f"{own[-1].name}, line {own[-1].lineno}".replace("<module>", file.name) if own else file.name
-    if isinstance(error, AttributeError) and getattr(error.obj, "__file__", None) == str(file):
+    if isinstance(error, AttributeError) and _is_missing(file, error):
         return f"{file.name} has no {error.name}: the assignment asks for it"
     if isinstance(error, EOFError):
         return f"{where} asks for input: a protocol's decision has its arguments alone"
@@ -92,9 +145,10 @@ def by_itself(seconds: float) -> TextIO:
 
 def main(argv: Sequence[str]) -> None:
     name, file, seconds = argv
-    functions, ours = functions_of(name), by_itself(float(seconds))
-    for cases in functions:  # each is heard of at once, since the next one may never end
-        print(said_of(cases, Path(file).resolve()) or HELD, file=ours, flush=True)
+    functions_of(name)  # an error in the cases themselves must still reach stderr
+    ours = by_itself(float(seconds))
+    for row in check_functions(name, Path(file).resolve()):  # at once, since the next one may never end
+        print(row.model_dump_json(), file=ours, flush=True)
     os._exit(0)  # a thread of the answer's may never end, either
 
 

@@ -1,6 +1,6 @@
 """Answers to the assignments, right ones and typical wrong ones."""
 
-from homework.grading.pencil import complaint_of, functions_of
+from homework.grading.pencil import check_functions
 from tests.homework import eventual_answers, pair_answers, quorum_answers, register_answers, tasks_answers
 
 ANSWERS = {
@@ -20,7 +20,7 @@ def handed_in(answer, folder):
 
 def complaints(name, file):
     """Of each function of the assignment, as the first step tells them; "" where it is right."""
-    return [complaint_of(cases, file) for cases in functions_of(name)]
+    return [function.message for function in check_functions(name, file)]
 
 
 def first_complaint(name, file):

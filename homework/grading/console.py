@@ -1,0 +1,62 @@
+"""This module prints the grading of one submission for the student, in a terminal or in the browser."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from homework.grading.result import Result, StepName
+from homework.grading.rubric import explanation
+
+LABELS: dict[StepName, str] = {
+    "cases": "test cases",
+    "simulation": "on simulated servers, under faults",
+    "demo": "in the demo",
+}
+
+
+def report(results: Iterable[Result], round_trips: Callable[[], str]) -> int:
+    """Print the outcome of each step as it arrives, and then the score.
+
+    Args:
+        results: The result after each step. There is at least one.
+        round_trips: Describes the cost of a submission to the assignment ``register``.
+
+    Returns:
+        The exit status: 0 for full marks, otherwise 1.
+    """
+    for index, result in enumerate(results):
+        step = result.steps[index]
+        print(f"{'BROKEN' if step.status == 'failed' else 'held'}, {step.points} of {step.max_points} points")
+        for line in _function_lines(result) if step.name == "cases" else _run_lines(result, index):
+            print(f"  {line}")
+        if step.name == "cases" and step.status != "failed" and result.assignment == "register":
+            print(round_trips())
+    is_complete = result.score == result.max_score
+    print(f"SCORE {result.score} of {result.max_score}{': every promise held' if is_complete else ''}")
+    return 0 if is_complete else 1
+
+
+def _function_lines(result: Result) -> Iterator[str]:
+    """Describe each function that lost points. A shared cause, such as a syntax error, appears once."""
+    lost = [function for function in result.functions if not function.passed]
+    if len(lost) == len(result.functions) > 1 and len({function.message for function in lost}) == 1:
+        yield lost[0].message
+        return
+    for function in lost:
+        yield explanation(function)
+        for label, text in (
+            ("input", function.input),
+            ("expected", function.expected),
+            ("got", function.got),
+        ):
+            if text:
+                yield f"  {label + ':':10}{text}"
+        if function.points:
+            yield f"  {function.status}: {function.points:.1f} of {function.max_points:.1f} points"
+
+
+def _run_lines(result: Result, index: int) -> Iterator[str]:
+    if result.steps[index].status != "failed":
+        return
+    yield result.steps[index].message
+    if result.counterexample and result.counterexample.timeline:
+        yield f"its picture: {result.counterexample.timeline}"
+    yield from (step.message for step in result.steps[1:index] if step.message)

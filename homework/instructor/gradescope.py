@@ -1,0 +1,169 @@
+"""This module writes the autograder archive for Gradescope, and is also the program that the archive runs.
+
+The archive's two scripts, the directories below /autograder and the fields of results.json follow
+https://gradescope-autograders.readthedocs.io/en/latest/specs/
+
+Gradescope runs the autograder as root. The submission runs as another user, who can read neither the
+directory with the secret nor the directory with the results, and who cannot change the grader.
+"""
+
+import json
+import os
+import shutil
+import sys
+import tempfile
+import time
+import zipfile
+from collections.abc import Iterator
+from pathlib import Path
+from shlex import quote
+from typing import Any
+
+from homework.grading.answer_trial import PARTS, UNRESTRICTED, Sandbox
+from homework.grading.grader import InChildProcesses, results_after_each_step
+from homework.grading.result import STEP_TITLES, FunctionResult, Result
+from homework.grading.submissions import answers_among
+from lab.weeks import TOP, files
+
+HOME = Path("/autograder")
+USER = "submission"
+SECRET_FILE = "secret.txt"
+# Gradescope discards everything after ten minutes by default. The rest is for starting and stopping.
+TIME_LIMIT_S = 510.0
+# Gradescope runs this script once, with network access, when the archive is uploaded.
+SETUP = f"""#!/usr/bin/env bash
+set -e
+python=$(command -v python3.14 python3.13 python3.12 python3.11 | head -n 1) || true
+if [ -z "$python" ]; then
+  apt-get update && apt-get install -y python3.11 python3.11-venv
+  python=python3.11
+fi
+"$python" -m venv /autograder/python
+/autograder/python/bin/pip install --no-deps --require-hashes -r /autograder/source/requirements.lock
+id {USER} >/dev/null 2>&1 || useradd --system --no-create-home {USER}
+"""
+RUN = """#!/usr/bin/env bash
+cd /autograder/source
+exec /autograder/python/bin/python -m homework.instructor.gradescope {name}
+"""
+
+
+def write(name: str, into: Path, secret: str) -> None:
+    """Write the autograder archive for one assignment.
+
+    Args:
+        name: The name of the assignment.
+        into: The path of the archive.
+        secret: The text that selects additional seeds, or an empty string.
+
+    Raises:
+        OSError: The archive cannot be written.
+    """
+    with zipfile.ZipFile(into, "w", zipfile.ZIP_DEFLATED) as archive:
+        for path, text, mode in (
+            ("setup.sh", SETUP, 0o100755),
+            ("run_autograder", RUN.format(name=quote(name)), 0o100755),
+            (SECRET_FILE, secret, 0o100600),
+        ):
+            entry = zipfile.ZipInfo(path)
+            entry.external_attr = mode << 16
+            archive.writestr(entry, text)
+        archive.write(TOP / "requirements.lock", "requirements.lock")
+        for path, file in files(PARTS).items():
+            archive.write(file, path)
+
+
+def reports(
+    name: str, submission: Path, secret: str = "", sandbox: Sandbox = UNRESTRICTED
+) -> Iterator[dict[str, Any]]:
+    """Grade a submission, and yield the content of results.json after each step.
+
+    Args:
+        name: The name of the assignment.
+        submission: The directory with the files that the student uploaded.
+        secret: The text that selects additional seeds, or an empty string.
+        sandbox: The user and the deadline of the processes that run the submission.
+    """
+    uploaded = [
+        file.relative_to(submission)
+        for file in submission.rglob("*")
+        if file.is_file() and not file.is_symlink()
+    ]
+    found = answers_among(uploaded).get(name, [])
+    if len(found) != 1:
+        what = f"{len(found)} files could be {name}.py, so leave one" if found else f"there is no {name}.py"
+        yield {"score": 0, "output": what}
+        return
+    with tempfile.TemporaryDirectory(prefix="homework-") as temporary:
+        # The other user needs a readable copy, whatever the permissions of the upload are.
+        Path(temporary).chmod(0o755)
+        copy = Path(temporary, "submission")
+        for file in uploaded:
+            (copy / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(submission / file, copy / file)
+        workdir = Path(temporary, "project")
+        steps = InChildProcesses(name, copy / found[0], workdir, secret=secret, sandbox=sandbox)
+        for result in results_after_each_step(name, steps):
+            yield as_report(result)
+
+
+def results(name: str, submission: Path, secret: str = "") -> dict[str, Any]:
+    """Return the final report of :func:`reports`, with the submission running as the current user."""
+    return list(reports(name, submission, secret))[-1]
+
+
+def as_report(result: Result) -> dict[str, Any]:
+    """Convert a result to Gradescope's format: a test for each function, the simulation and the demo."""
+    tests = [
+        _test(function.name, function.points, function.max_points, _details(function))
+        for function in result.functions
+    ]
+    has_failed = any(step.status == "failed" for step in result.steps)
+    not_run = (
+        "not run: fix the failure above first" if has_failed else "grading stopped before this step ended"
+    )
+    for step in result.steps[1:]:
+        output = not_run if step.status == "not run" else step.message
+        tests.append(_test(STEP_TITLES[step.name], step.points, step.max_points, output))
+    return {"score": result.score, "tests": tests}
+
+
+def _test(name: str, points: float, max_points: float, output: str) -> dict[str, Any]:
+    return {
+        "name": name,
+        "status": "passed" if points == max_points else "failed",
+        "score": round(points, 2),
+        "max_score": round(max_points, 2),
+        "output": output or "passed",
+    }
+
+
+def _details(function: FunctionResult) -> str:
+    details = (("input", function.input), ("expected", function.expected), ("got", function.got))
+    return "\n".join([function.message, *(f"{label}: {text}" for label, text in details if text)])
+
+
+def main(name: str) -> None:
+    """Grade /autograder/submission as Gradescope's root user, and keep results.json up to date."""
+    import pwd  # Windows has no such module, and can still write the archive
+
+    account = pwd.getpwnam(USER)
+    sandbox = Sandbox((account.pw_uid, account.pw_gid), time.monotonic() + TIME_LIMIT_S)
+    os.umask(0o022)
+    for private in ("source", "results"):
+        (HOME / private).chmod(0o700)
+    secret = (HOME / "source" / SECRET_FILE).read_bytes().decode()
+    _publish({"score": 0, "output": "grading stopped before the test cases ended"})
+    for report in reports(name, HOME / "submission", secret, sandbox):
+        _publish(report)
+
+
+def _publish(report: dict[str, Any]) -> None:
+    """Replace results.json atomically, so that Gradescope never reads half a file."""
+    draft = HOME / "results" / "results.json.part"
+    draft.write_text(json.dumps(report), encoding="utf-8")
+    draft.replace(draft.with_suffix(""))
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
