@@ -69,7 +69,7 @@ def main(argv: Sequence[str]) -> int:
             print_to_stderr(f"no workers: {exc}")
             return UNREACHABLE
         except ClusterError as exc:
-            print_to_stderr(f"{exc}{looks.after_failure()}")
+            print_to_stderr(looks.explain_failure(exc))
             return UNREACHABLE
 
 
@@ -203,7 +203,7 @@ def _parser() -> argparse.ArgumentParser:
         sub.add_argument("--context", default=context, metavar="NAME", help=f"which cluster ({context})")
     deploys, _, pages = on_kubernetes
     deploys.add_argument("--small", action="store_true", help="one ZooKeeper server, for a laptop with 8 GB")
-    deploys.add_argument("--memory", type=int, metavar="MIB", help="for minikube, when it is started (4096)")
+    deploys.add_argument("--memory", type=int, metavar="MIB", help="for a new minikube cluster (4096)")
     for sub in (ups, pages):
         sub.add_argument("--port", type=_port, default=PAGE_PORT, help="or the next free one (%(default)s)")
         sub.add_argument("--share", action="store_true", help="let others of this network see the page, too")

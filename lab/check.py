@@ -23,6 +23,7 @@ from lab.ensemble import EnsembleError, SrvrReply, ask
 from lab.entrance import PAGE_PORT
 from lab.interrupts import Interrupts
 from lab.kubectl import ClusterError, Said, context_of, run
+from lab.minikube import MinikubeDownError, State, parse_state, remedy_for
 from lab.proxy import listeners
 
 ANSWER_S = 2.0
@@ -58,10 +59,18 @@ def told(line: Look) -> str:
     return line.remedy
 
 
-def after_failure() -> str:
-    """What a cluster's failure may come from: an engine that is installed and doesn't answer."""
+def explain_failure(error: ClusterError) -> str:
+    """Return the message for a failed cluster command.
+
+    Args:
+        error: The failure. If Docker is installed and does not answer, the message says so, and omits any
+            minikube command, because that command would fail as well.
+    """
     engine = docker()
-    return f"; {engine.words}: {engine.remedy}" if engine.remedy not in ("", DOCKER) else ""
+    if engine.remedy in ("", DOCKER):
+        return str(error)
+    cause = error.cause if isinstance(error, MinikubeDownError) else str(error)
+    return f"{cause}; {engine.words}: {engine.remedy}"
 
 
 def python() -> Look:
@@ -142,12 +151,24 @@ def minikube() -> Look:
     said = asked("minikube", "profile", "list", "--output=json")
     if isinstance(said, str):
         return Look("minikube", "not installed", said)
-    runtime, state = profile_of(context_of(os.environ), said.output)
+    profile = context_of(os.environ)
+    runtime, state = profile_of(profile, said.output)
     if runtime is None:
         early = "best at home: Docker Hub limits the pulls of a room's one address"
         return Look("minikube", f"installed, not yet started: {command('deploy')} does that, {early}")
+    if not state:
+        remedy = "start Docker, or the driver that minikube was created with"
+        return Look("minikube", "installed, but its state is unknown", remedy)
+    # The list of profiles says "OK" even if a worker node is stopped.
+    status = asked("minikube", "status", "-p", profile) if state == "OK" else ""
+    if (
+        isinstance(status, Said)
+        and (actual := parse_state(status.status, status.output)) is not State.RUNNING
+    ):
+        return Look("minikube", actual.value, remedy_for(profile, actual))
     if runtime != "docker":
-        remedy = "minikube delete, then minikube start --container-runtime=docker"
+        tool = f"minikube -p {profile}"
+        remedy = f"{tool} delete (deletes all results), then {tool} start --container-runtime=docker"
         works = f"{command('deploy')} works, the notes' docker-env not"
         return Look("minikube", f"{state}, with {runtime}: {works}", remedy)
     return Look("minikube", f"{state}, with Docker's engine")

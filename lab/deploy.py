@@ -24,6 +24,7 @@ from lab.kubectl import (
     on_node,
     run,
 )
+from lab.minikube import MinikubeDownError, State, down_error, read_state
 from lab.weeks import TOP
 
 MANIFESTS = TOP / "k8s"
@@ -33,8 +34,7 @@ START_S = 900.0  # the first start downloads a machine of half a gigabyte
 BUILD_S = 900.0  # the first build downloads Python and the packages
 ROLLOUT_S = 420  # the first one pulls ZooKeeper's image
 DELETE_S = 120
-# minikube's status where it has never been started; and where it runs, and another kubeconfig names it.
-NO_PROFILE, NO_CONTEXT = 85, 4
+PROVISIONER_FOLDER = "/tmp/hostpath-provisioner"  # on the first node, with a folder for each namespace
 
 NEXT = """\
 Five workers and their ZooKeeper are ready. What now:
@@ -49,24 +49,28 @@ The master's page, on http://localhost:8080 while this runs: {page}"""
 
 LEFT = """\
 Removed, with ZooKeeper's volumes. What is left:
-  pictures and results on the node:  minikube ssh -- sudo rm -rf /data/shared
-  the machine:                       minikube stop, or minikube delete"""
+  pictures and results on the node:  minikube -p {profile} ssh -- sudo rm -rf /data/shared
+  the machine, with the images:      minikube -p {profile} stop, or minikube -p {profile} delete"""
 
 
 def deploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """build the image and run it on minikube: three ZooKeeper servers and five workers"""
     profile = arguments.context
-    named = "" if profile == context_of(os.environ) else f"--context {profile}"
-    remove = place.command("undeploy", named)
+    remove = _command("undeploy", profile)
     run(["kubectl", "version", "--client"], interrupts)  # is it there? Said before minikube starts
-    status = run(["minikube", "status", "-p", profile], interrupts).status
-    if status != 0:
+    state = read_state(profile, interrupts)
+    if state is State.MISSING:
         usual_mib = SMALL_MEMORY_MIB if arguments.small else MEMORY_MIB
-        _start(profile, arguments.memory or usual_mib, interrupts, new=status == NO_PROFILE)
+        _create(profile, arguments.memory or usual_mib, interrupts)
+    else:
+        if arguments.memory:
+            print_to_stderr(f"--memory is ignored: minikube ({profile}) exists already, and keeps its memory")
+        if state is not State.RUNNING:
+            _restart(profile, interrupts)
     nodes = nodes_of(profile, interrupts)
     first = min(nodes)  # minikube names it like the profile, and the others after it
     words = ["get", "statefulset/zookeeper", "--ignore-not-found", "-o", "jsonpath={.spec.replicas}"]
-    servers = _checked(words, run([*kubectl(profile), *words], interrupts)).output
+    servers = _checked(profile, words, run([*kubectl(profile), *words], interrupts)).output
     small = servers == "1" if servers else arguments.small  # two new ones would outvote the one with the data
     if small != arguments.small:
         print_to_stderr(f"ZooKeeper keeps its data and its number of servers, {servers}; {remove} ends both")
@@ -74,7 +78,7 @@ def deploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     folder = MANIFESTS / "overlays" / "small" if small else MANIFESTS
     # The files of an overlay lie above its folder, which kustomize allows only with this option.
     words = ["kustomize", "--load-restrictor", "LoadRestrictionsNone", str(folder)]
-    manifests = _checked(words, run(["kubectl", *words], interrupts)).output
+    manifests = _checked(profile, words, run(["kubectl", *words], interrupts)).output
     if len(nodes) > 1:
         local = has_local_volumes(profile, interrupts)
         who = "pods" if local else "workers"
@@ -89,45 +93,82 @@ def deploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     if "deployment.apps/zk-app created" not in applied:  # the same words, another image behind them
         _do(profile, ["rollout", "restart", "deployment/zk-app"], interrupts)
     _rollout(profile, "deployment/zk-app", "app=zk-app", interrupts)
-    print(NEXT.format(profile=profile, undeploy=remove, page=place.command("page", named)))
+    print(NEXT.format(profile=profile, undeploy=remove, page=_command("page", profile)))
     return 0
 
 
 def undeploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """remove from minikube what deploy has put there"""
     profile = arguments.context
-    status = run(["minikube", "status", "-p", profile], interrupts).status
-    if status == NO_CONTEXT:
-        remedy = f"minikube -p {profile} update-context, and this again"
-        raise ClusterError(f"minikube ({profile}) runs, but kubectl's configuration lacks it: {remedy}")
-    if status != 0:
-        print_to_stderr(f"minikube ({profile}) isn't running, so nothing is removed")
+    state = read_state(profile, interrupts)
+    if state is State.MISSING:
+        if run(["kubectl", "config", "get-contexts", profile], interrupts).status == 0:
+            remedy = "see Other clusters in docs/kubernetes.md"
+            raise ClusterError(f"{profile} is not a minikube cluster, so nothing was removed: {remedy}")
+        print_to_stderr(f"minikube has no profile {profile}, so there is nothing to remove")
         return 0
-    patience = ["--ignore-not-found", f"--timeout={DELETE_S}s"]
-    words = ["get", "pvc", "-l", "app=zookeeper", "-o", "jsonpath={.items[*].metadata.name}"]
-    claims = _checked(words, run([*kubectl(profile), *words], interrupts)).output.split()
-    _do(profile, ["delete", "-k", str(MANIFESTS), *patience], interrupts)
+    if state not in (State.RUNNING, State.NODE_DOWN):
+        raise down_error(profile, state, ", so nothing was removed")
+    options = ["--ignore-not-found", f"--timeout={DELETE_S}s"]
+    claims = _zookeeper_claims(profile, "metadata.name", interrupts)
+    volumes = _zookeeper_claims(profile, "spec.volumeName", interrupts)
+    _do(profile, ["delete", "-k", str(MANIFESTS), *options], interrupts)
     # A StatefulSet leaves its volumes behind, in case that was a mistake.
-    _do(profile, ["delete", "pvc", "-l", "app=zookeeper", *patience], interrupts)
-    if claims:  # a minikube that was restarted since leaves their folders, where the next volumes would begin
-        folders = [f"/tmp/hostpath-provisioner/{NAMESPACE}/{claim}" for claim in claims]
-        run(["minikube", "-p", profile, "ssh", "--", "sudo", "rm", "-rf", *folders], interrupts, show=True)
-    print(LEFT)
+    _do(profile, ["delete", "pvc", "-l", "app=zookeeper", *options], interrupts)
+    # minikube's provisioner deletes only the volumes and folders that it has created since its own start.
+    if volumes and has_local_volumes(profile, interrupts):
+        _do(profile, ["delete", "pv", *volumes, *options], interrupts)
+    if claims:
+        folders = [f"{PROVISIONER_FOLDER}/{NAMESPACE}/{claim}" for claim in claims]
+        removal = ["minikube", "-p", profile, "ssh", "--", "sudo", "rm", "-rf", *folders]
+        if (result := run(removal, interrupts, show=True)).status != 0:
+            raise ClusterError(
+                f"ZooKeeper's data is still on the node ({result.reason}): {' '.join(removal)}"
+            )
+    print(LEFT.format(profile=profile))
     return 0
 
 
-def _start(profile: str, memory_mib: int, interrupts: Interrupts, *, new: bool) -> None:
-    print_to_stderr(f"starting minikube ({profile}) with {memory_mib} MiB; the first time takes minutes")
-    start = ["minikube", "start", "-p", profile, f"--memory={memory_mib}", "--cpus=2"]
-    # With Docker's engine the notes' `eval $(minikube docker-env)` works, too. An old machine keeps its own.
-    said = run([*start, *(["--container-runtime=docker"] if new else [])], interrupts, START_S, show=True)
-    if said.status != 0:
-        if re.search(r"Exiting due to RSRC_\w*MEM", said.errors + said.output):
-            raise ClusterError(
-                f"minikube can't have {memory_mib} MiB of memory: give Docker or this machine more, or run "
-                f"a single ZooKeeper server in less: {place.command('deploy', '--small')}"
-            )
-        raise ClusterError(f"minikube doesn't start ({said.last_line}): minikube logs, or minikube delete")
+def _zookeeper_claims(profile: str, field: str, interrupts: Interrupts) -> list[str]:
+    """Return one field of each of ZooKeeper's volume claims."""
+    words = ["get", "pvc", "-l", "app=zookeeper", "-o", f"jsonpath={{.items[*].{field}}}"]
+    return _checked(profile, words, run([*kubectl(profile), *words], interrupts)).output.split()
+
+
+def _command(name: str, profile: str, options: str = "") -> str:
+    """Return one of our commands as the user must type it for this profile."""
+    context = "" if profile == context_of(os.environ) else f"--context {profile}"
+    return place.command(name, f"{options} {context}".strip())
+
+
+def _create(profile: str, memory_mib: int, interrupts: Interrupts) -> None:
+    print_to_stderr(f"creating minikube ({profile}) with {memory_mib} MiB; this takes some minutes")
+    # With Docker's engine the notes' `eval $(minikube docker-env)` works, too.
+    options = [f"--memory={memory_mib}", "--cpus=2", "--container-runtime=docker"]
+    result = run(["minikube", "start", "-p", profile, *options], interrupts, START_S, show=True)
+    if result.status == 0:
+        return
+    if "RSRC_INSUFFICIENT_REQ_MEMORY" in result.reason:
+        enough = _command("deploy", profile, f"--memory {MEMORY_MIB}")
+        raise ClusterError(f"{memory_mib} MiB of memory is too little for minikube: {enough}")
+    if re.search(r"RSRC_\w*MEM", result.reason):
+        remedy = "give Docker or this machine more"
+        if memory_mib > SMALL_MEMORY_MIB:
+            remedy += f", or run a single ZooKeeper server in less: {_command('deploy', profile, '--small')}"
+        raise ClusterError(f"minikube can't have {memory_mib} MiB of memory: {remedy}")
+    raise _start_error(profile, result)
+
+
+def _restart(profile: str, interrupts: Interrupts) -> None:
+    """Start a profile that exists. It keeps its memory, processors and container runtime."""
+    print_to_stderr(f"starting minikube ({profile})")
+    result = run(["minikube", "start", "-p", profile], interrupts, START_S, show=True)
+    if result.status != 0:
+        raise _start_error(profile, result)
+
+
+def _start_error(profile: str, result: Said) -> MinikubeDownError:
+    return MinikubeDownError(f"minikube doesn't start ({result.reason})", f"see minikube -p {profile} logs")
 
 
 def build(profile: str, image: str, runtime: str, interrupts: Interrupts) -> None:
@@ -137,7 +178,7 @@ def build(profile: str, image: str, runtime: str, interrupts: Interrupts) -> Non
     second name would do on Docker; containerd removes an image with all its names.)
     """
     print_to_stderr(f"building {image} on minikube ({profile}), which runs {runtime}")
-    before = _named(profile, image, interrupts)
+    before = image_ids(profile, image, interrupts)
     # For Docker's own build, or for BuildKit's, which containerd has.
     spelled = "--build-opt=opt={}:{}" if runtime.startswith("containerd") else "--build-opt={}={}"
     options = [spelled.format("label", f"build={uuid.uuid4().hex}")]
@@ -145,18 +186,30 @@ def build(profile: str, image: str, runtime: str, interrupts: Interrupts) -> Non
         options.append(spelled.format("build-arg", f"PIP_INDEX_URL={mirror}"))
     words = ["minikube", "-p", profile, "image", "build", "-t", image, *options, str(TOP)]
     said = run(words, interrupts, BUILD_S, show=True)
-    if said.status != 0 or not _named(profile, image, interrupts) - before:
+    if said.status != 0 or not image_ids(profile, image, interrupts) - before:
         raise ClusterError(f"the image can't be built ({said.last_line}): what went wrong stands above")
 
 
-def _named(profile: str, image: str, interrupts: Interrupts) -> set[str]:
-    """The images that a name leads to: more than one where the nodes differ."""
+def image_ids(profile: str, image: str, interrupts: Interrupts) -> set[str]:
+    """Look up an image on minikube's nodes.
+
+    Args:
+        profile: The minikube profile.
+        image: The image's name and tag.
+        interrupts: Ends the wait when a signal arrives.
+
+    Returns:
+        The IDs of the images with that name. There are several if the nodes differ.
+
+    Raises:
+        ClusterError: minikube cannot list its images.
+    """
     said = run(["minikube", "-p", profile, "image", "ls", "--format=json"], interrupts)
     try:
         images = json.loads(said.output)
         return {one["id"] for one in images if f"docker.io/library/{image}" in (one["repoTags"] or ())}
     except (ValueError, LookupError, TypeError) as error:
-        raise ClusterError(f"minikube image ls: {said.last_line}") from error
+        raise ClusterError(f"minikube image ls: {said.reason}") from error
 
 
 def _rollout(profile: str, what: str, label: str, interrupts: Interrupts) -> None:
@@ -168,25 +221,27 @@ def _rollout(profile: str, what: str, label: str, interrupts: Interrupts) -> Non
     reasons = '{.items[*].status.conditions[?(@.reason=="Unschedulable")].message}'
     why = run([*kubectl(profile), "get", "pods", "-l", label, "-o", f"jsonpath={reasons}"], interrupts)
     if "Insufficient memory" in why.output:
-        more, less = place.command("deploy", "--memory 6144"), place.command("deploy", "--small")
+        more, less = _command("deploy", profile, "--memory 6144"), _command("deploy", profile, "--small")
         raise ClusterError(
-            f"minikube has not enough memory for all pods: minikube delete, then {more}; "
-            f"or {place.command('undeploy')}, then {less} for a single ZooKeeper server"
+            f"minikube has not enough memory for all pods: {_command('undeploy', profile)}, then {less} for "
+            f"a single ZooKeeper server; or minikube -p {profile} delete (deletes all results), then {more}"
         )
+    tool = f"kubectl --context {profile}"
     raise ClusterError(
-        f"{what} isn't ready ({said.last_line}): look with kubectl get pods, "
-        f"kubectl describe pods -l {label}, kubectl logs -l {label} --all-containers"
+        f"{what} isn't ready ({said.reason}): look with {tool} get pods, "
+        f"{tool} describe pods -l {label}, {tool} logs -l {label} --all-containers"
     )
 
 
 def _do(profile: str, words: list[str], interrupts: Interrupts, given: str = "") -> Said:
     said = run([*kubectl(profile), *words], interrupts, DELETE_S + 30.0, show=True, given=given)
-    return _checked(words, said)
+    return _checked(profile, words, said)
 
 
-def _checked(words: list[str], said: Said) -> Said:
+def _checked(profile: str, words: list[str], said: Said) -> Said:
     if said.status != 0:
         if name := re.search(r'([\w.]+ "\S+") is invalid: ', said.errors):  # our own are valid
-            raise ClusterError(f"another {name[1]} is there; if it may go: {place.command('undeploy')} first")
-        raise ClusterError(f"kubectl {words[0]}: {said.last_line}")
+            remove = _command("undeploy", profile)
+            raise ClusterError(f"another {name[1]} is there; if it may go: {remove} first")
+        raise ClusterError(f"kubectl {words[0]}: {said.reason}")
     return said

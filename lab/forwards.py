@@ -39,6 +39,15 @@ def class_urls(port: int, environ: Mapping[str, str]) -> list[str]:
     return [f"http://{one}:{port}" for one in own_addresses() or ["<this machine>"]]
 
 
+def vote_url(class_url: str) -> str:
+    """Return the address of the voting page.
+
+    Args:
+        class_url: An address from ``class_urls``, with or without a final slash.
+    """
+    return f"{class_url.rstrip('/')}/vote"
+
+
 def directions(port: int, environ: Mapping[str, str]) -> list[str]:
     """The same in words, with what is left to the user."""
     if (url := forwarded(port, environ)) is None:

@@ -47,6 +47,17 @@ class Said:
         lines = (self.errors + self.output).strip().splitlines()
         return lines[-1].strip() if lines else f"status {self.status}"
 
+    @property
+    def reason(self) -> str:
+        """The line that explains a failure.
+
+        minikube and kubectl print progress on standard output and the reason on standard error. minikube
+        follows its reason with suggestions and links.
+        """
+        lines = [line.strip() for line in self.errors.splitlines() if line.strip()]
+        fatal = [line for line in lines if "Exiting due to" in line]
+        return (fatal or lines or [self.last_line])[-1]
+
 
 def context_of(environ: Mapping[str, str]) -> str:
     """minikube names a cluster's context like its profile."""

@@ -10,6 +10,7 @@ import io
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -20,9 +21,10 @@ from typing import Any
 from app import place
 from lab.console import print_to_stderr
 from lab.entrance import Forwarder, entrance
-from lab.forwards import class_urls
+from lab.forwards import class_urls, vote_url
 from lab.interrupts import KILL, Interrupted, Interrupts, end
-from lab.kubectl import END_S, ClusterError, OutputReader, kubectl, run
+from lab.kubectl import END_S, ClusterError, OutputReader, TooSlow, context_of, kubectl, run
+from lab.minikube import State, down_error, read_state
 
 SELECTOR = "app=zk-app,role=master"  # as master-service has it
 PORT = 5000  # the one that master-service leads to
@@ -32,6 +34,7 @@ FIRST_MASTER_S = 120.0  # after minikube start, all pods start at once
 SILENCE_S = 60.0  # without an answer of the cluster
 TUNNEL_S = 10.0  # for a port-forward to say its port
 
+_WHITE_ON_BLACK, _DEFAULT_COLOURS = "\x1b[97;40m", "\x1b[0m"
 _FORWARDING = re.compile(r"Forwarding from 127\.0\.0\.1:(\d+) ->")
 
 
@@ -140,7 +143,8 @@ class Guide:
                 raise ClusterError(f"kubectl get pods -o json answers no JSON: {said.last_line}") from exc
             return pods if isinstance(pods, dict) else {}
         if time.monotonic() - self._heard > SILENCE_S:
-            raise ClusterError(f"the cluster has been silent for {SILENCE_S:g} s ({said.last_line})")
+            _raise_if_minikube_is_down(self._context, self._interrupts)
+            raise ClusterError(f"the cluster has been silent for {SILENCE_S:g} s ({said.reason})")
         return None
 
 
@@ -150,16 +154,40 @@ def in_blocks(url: str) -> str:
 
     drawn = io.StringIO()
     segno.make(url).terminal(drawn, compact=True)
-    return drawn.getvalue()
+    # segno draws the light squares in the text colour, which would be a negative on a light terminal.
+    return "".join(f"{_WHITE_ON_BLACK}{line}{_DEFAULT_COLOURS}\n" for line in drawn.getvalue().splitlines())
+
+
+def _raise_if_minikube_is_down(context: str, interrupts: Interrupts) -> None:
+    """Explain a cluster that does not answer, if it is a minikube profile that is not running."""
+    if shutil.which("minikube") is None:
+        return
+    state = read_state(context, interrupts)
+    if state not in (State.RUNNING, State.NODE_DOWN, State.MISSING):
+        raise down_error(context, state)
+
+
+def _require_deployment(context: str, interrupts: Interrupts) -> None:
+    """Raise ClusterError unless the cluster answers and has the workers' deployment."""
+    try:
+        result = run([*kubectl(context), "get", "deployment/zk-app", "-o", "name"], interrupts)
+    except TooSlow:  # a paused API server accepts the connection and never answers
+        _raise_if_minikube_is_down(context, interrupts)
+        raise
+    if result.status == 0:
+        return
+    options = "" if context == context_of(os.environ) else f"--context {context}"
+    deploy = f"{place.command('deploy', options)} (kind, Docker Desktop: docs/kubernetes.md)"
+    if "(NotFound)" in result.errors:
+        raise ClusterError(f"nothing is deployed on {context} ({result.reason}): {deploy}")
+    _raise_if_minikube_is_down(context, interrupts)
+    raise ClusterError(f"kubectl cannot reach {context} ({result.reason}): start that cluster, or {deploy}")
 
 
 def page(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """lead a local port to the master's pod, and to the next one when it changes"""
     context = arguments.context
-    said = run([*kubectl(context), "get", "deployment/zk-app", "-o", "name"], interrupts)
-    if said.status != 0:
-        remedy = f"{place.command('deploy')} (kind, Docker Desktop: docs/kubernetes.md)"
-        raise ClusterError(f"nothing is deployed on {context} ({said.last_line}): {remedy}")
+    _require_deployment(context, interrupts)
     with (
         entrance(arguments.port, ClusterError) as forwarder,
         closing(Guide(context, forwarder, interrupts)) as guide,
@@ -177,8 +205,10 @@ def page(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
             f"The page, always the master's:  http://localhost:{forwarder.port}   (until Ctrl-C)", flush=True
         )
         for url in for_class:
+            code = "" if "<" in url else in_blocks(vote_url(url))
             print(
-                f"For the class, to look and vote:  {url}\n{'' if '<' in url else in_blocks(url)}", flush=True
+                f"For the class, to vote:  {vote_url(url)}\nTo watch the page:       {url}\n{code}",
+                flush=True,
             )
         with suppress(Interrupted):
             while True:

@@ -24,7 +24,7 @@ from app.zookeeper.connection import access
 from lab.console import print_to_stderr
 from lab.ensemble import Ensemble, EnsembleError
 from lab.entrance import Forwarder, entrance
-from lab.forwards import class_urls, directions, names, within_windows, wsl_network
+from lab.forwards import class_urls, directions, names, vote_url, within_windows, wsl_network
 from lab.guard import GuardedDirectory
 from lab.interrupts import Interrupted, Interrupts
 from lab.workers import LEAST_CLUSTER, Workers, WorkersError
@@ -266,7 +266,8 @@ def _as_text(cluster: Laboratory) -> str:
         [
             f"The page, always the master's:  {cluster.url}",
             *directions(cluster.forwarder.port, os.environ),
-            *(f"For the class, to look and vote: {url}" for url in cluster.for_class),
+            *(f"For the class, to vote:         {vote_url(url)}" for url in cluster.for_class),
+            *(f"For the class, to watch:        {url}" for url in cluster.for_class),
             *(within_windows(class_port, platform.release(), wsl_network) if class_port else ()),
             *(
                 f"  {w.pod:<10} pid {w.pid:<8} {w.url}  {roles.get(w.pod, '')}".rstrip()

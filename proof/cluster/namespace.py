@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from app.place import command
-from lab.deploy import build
+from lab.deploy import PROVISIONER_FOLDER, build, image_ids
 from lab.interrupts import Interrupts
 from lab.kubectl import (
     WHERE,
@@ -32,6 +32,7 @@ TOP = Path(__file__).resolve().parents[2]
 LIMIT_S = 2400.0  # for all steps together: they take twenty minutes where nothing else runs
 # For the image, a cluster of kind, and the cleaning: the network's speed is not what is tried.
 PREPARING_S, CLEANING_S = 900.0, 180.0
+IMAGE_RETRY_S = 5.0  # between two attempts to remove an image that a container still uses
 
 
 def say(line: str) -> None:
@@ -93,6 +94,10 @@ def corner(image: str | None, interrupts: Interrupts) -> Iterator[Corner]:
 
         folder = Path(closing.enter_context(tempfile.TemporaryDirectory()))
         context = _reached(name, folder, interrupts, later)
+        if context == context_of(os.environ):
+            later(f"minikube -p {context} ssh -- sudo rm -rf {PROVISIONER_FOLDER}/{name}")
+            if not image:
+                closing.callback(_remove_minikube_image, context, f"zk-app:{name}", left)
         image = image or _built(context, f"zk-app:{name}", interrupts, later)
         nodes = sorted(nodes_of(context, interrupts))
         node, ours = nodes[0], nodes if context == f"kind-{name}" else []
@@ -141,7 +146,6 @@ def _reached(name: str, folder: Path, interrupts: Interrupts, later: Callable[[s
 def _built(context: str, image: str, interrupts: Interrupts, later: Callable[[str], None]) -> str:
     """The image, where the cluster's nodes find it."""
     if context == context_of(os.environ):
-        later(f"minikube -p {context} image rm {image}")
         nodes = nodes_of(context, interrupts)
         build(context, image, nodes[min(nodes)], interrupts)
         return image
@@ -163,7 +167,7 @@ def _do(line: str, interrupts: Interrupts) -> None:
     say(f"$ {line}")
     said = run(shlex.split(line), interrupts, PREPARING_S, show=True)
     if said.status != 0:
-        raise ClusterError(f"{line}: {said.last_line}")
+        raise ClusterError(f"{line}: {said.reason}")
 
 
 def _undo(line: str, given: str, left: list[str]) -> None:
@@ -171,12 +175,36 @@ def _undo(line: str, given: str, left: list[str]) -> None:
     say(f"$ {line}")
     try:
         said = run(shlex.split(line), Interrupts(), CLEANING_S, show=True, given=given)
-        why = said.last_line if said.status else ""
+        why = said.reason if said.status else ""
     except ClusterError as error:
         why = str(error)
     if why:
         left.append(f"{line}: {why}")
         say(f"LEFT BEHIND: {left[-1]}")
+
+
+def _remove_minikube_image(profile: str, image: str, left: list[str]) -> None:
+    """Remove an image from minikube, or add it to ``left``.
+
+    An exited container holds its image until the kubelet removes the container. Until then
+    ``minikube image rm`` keeps the image and still exits with status 0, so only the list of images is proof.
+    """
+    line = f"minikube -p {profile} image rm {image}"
+    interrupts = Interrupts()
+
+    def try_to_remove() -> bool:
+        run(shlex.split(line), interrupts, CLEANING_S)
+        return not image_ids(profile, image, interrupts)
+
+    say(f"$ {line}")
+    try:
+        if interrupts.until(try_to_remove, CLEANING_S, IMAGE_RETRY_S):
+            return
+        reason = f"the image is still there after {CLEANING_S:g} s"
+    except ClusterError as error:
+        reason = str(error)
+    left.append(f"{line}: {reason}")
+    say(f"LEFT BEHIND: {left[-1]}")
 
 
 def _copy(folder: Path, name: str, image: str, node: str | None, *, zookeeper: bool) -> None:

@@ -15,6 +15,8 @@ from tests.k8s import fake_tool
 RUN_S = 120  # patience costs nothing
 RUNNING = {"nodes": ["minikube"], "runtime": "docker", "running": True, "configured": True}
 RUNNING |= {"images": {}, "applied": [], "on": [], "broken": {}}
+# image_in_use: how many more times `minikube image rm` finds a container that holds the image.
+RUNNING |= {"paused": False, "stopped_nodes": [], "image_in_use": 0, "other_contexts": []}
 FAKE = Path(__file__).with_name("fake_tool.py")
 
 

@@ -1,7 +1,10 @@
 """A kubectl, minikube, docker or kind: it knows the real one's flags, and answers as that one's source says.
 
 Beside an answer stands where that is: in kubernetes/minikube at eb25dbc (just before 1.39), and in
-kubernetes-sigs/kind at fed2688. One cluster stands behind all tools, in ``machine.json``: its nodes, and
+kubernetes-sigs/kind at fed2688. "Measured" marks what minikube 1.38.1 did in a real run. The text of
+``minikube status`` follows minikube's source at 0212a69.
+
+One cluster stands behind all tools, in ``machine.json``: its nodes, and
 which image has which name on each. What a test has laid ready goes before: the answers of pods, and faults.
 """
 
@@ -30,10 +33,12 @@ FLAGS = {
     "minikube ssh": "",
     "minikube start": "--memory= --cpus= --container-runtime= --cni= --nodes=",
     "minikube status": "",
+    "minikube unpause": "",
     "kubectl": "--context= -n= --namespace=",
     "kubectl annotate": "--all",
     "kubectl apply": "-f= -k= --dry-run",
     "kubectl config current-context": "",
+    "kubectl config get-contexts": "",
     "kubectl config use-context": "",
     "kubectl cp": "",
     "kubectl create namespace": "",
@@ -72,6 +77,7 @@ FLAGS = {
 BAD_USAGE = {"minikube": 14, "docker": 125}
 ENGINE = "tcp://192.0.2.1:2376"
 HERE = "this machine"
+HOST_MEMORY_MIB = 8192
 
 
 class Refused(Exception):
@@ -148,42 +154,98 @@ def remove(call, engine, name, *, by_id):
         del images[other]
 
 
+def fatal(reason, status):
+    """Measured: the reason is on standard error, and advice follows it."""
+    advice = "* Suggestion: see the documentation\n* Documentation: https://minikube.sigs.k8s.io/docs/"
+    return Refused(f"\nX Exiting due to {reason}\n{advice}\n", status)
+
+
+def docker_is_off(call):
+    return HERE in call.at["broken"]
+
+
 def minikube_start(call):
-    """cmd/minikube/cmd/start.go, getContainerRuntime: the flag, or what it had, or since 1.39 containerd."""
+    """cmd/minikube/cmd/start.go, getContainerRuntime: the flag, or what it had, or since 1.39 containerd.
+
+    Measured: progress is on standard output; the names of the failures; an old profile ignores --memory.
+    """
+    exists = call.at["runtime"] is not None
+    sys.stdout.write(f"* Using the docker driver based on {'existing profile' if exists else 'defaults'}\n")
+    if docker_is_off(call):
+        raise fatal("PROVIDER_DOCKER_NOT_RUNNING: the daemon does not answer", 63)
+    for memory_mib in map(int, call.flags.get("--memory", ())):
+        if exists:
+            sys.stderr.write("! The memory of an existing cluster cannot be changed.\n")
+        elif memory_mib < 1800:
+            raise fatal("RSRC_INSUFFICIENT_REQ_MEMORY: less than the usable minimum", 23)
+        elif memory_mib > HOST_MEMORY_MIB:
+            raise fatal("RSRC_OVER_ALLOC_MEM: more than the system has", 23)
     call.at["runtime"] = (call.flags.get("--container-runtime") or [call.at["runtime"] or "containerd"])[0]
-    call.at["running"] = True
+    call.at.update(running=True, paused=False, stopped_nodes=[])
 
 
 def minikube_delete(call):
     call.at.update(runtime=None, running=False)
 
 
-def minikube_status(call):
-    """pkg/minikube/mustload/mustload.go, Partial; cmd/minikube/cmd/status.go, exitCode."""
+def require_profile(call):
+    """pkg/minikube/mustload/mustload.go, Partial."""
     if call.at["runtime"] is None:
         raise Refused('* Profile "minikube" not found. Run "minikube profile list" to view all profiles.', 85)
-    if not call.at["running"]:
-        raise Refused("host: Stopped", 7)
-    if not call.at["configured"]:  # its bits: machine, cluster, kubeconfig
-        raise Refused("kubeconfig: Misconfigured", 4)
+
+
+def minikube_status(call):
+    """cmd/minikube/cmd/status.go, statusText and exitCode. The exit statuses were measured."""
+    require_profile(call)
+    status = 0
+    for node in call.at["nodes"]:
+        is_first = node == call.at["nodes"][0]
+        if docker_is_off(call):
+            states, bits = ["Nonexistent"] * 4, 7
+        elif not call.at["running"] or node in call.at["stopped_nodes"]:
+            states, bits = ["Stopped"] * 4, 7
+        elif call.at["paused"]:
+            states, bits = ["Running", "Stopped", "Paused", "Configured"], 2
+        elif not call.at["configured"]:
+            states, bits = ["Running", "Running", "Running", "Misconfigured"], 4
+        else:
+            states, bits = ["Running", "Running", "Running", "Configured"], 0
+        parts = ("host", "kubelet", "apiserver", "kubeconfig") if is_first else ("host", "kubelet")
+        lines = "".join(f"{part}: {state}\n" for part, state in zip(parts, states, strict=False))
+        sys.stdout.write(f"{node}\ntype: {'Control Plane' if is_first else 'Worker'}\n{lines}\n")
+        status |= bits
+    if status:
+        raise Refused("", status)
 
 
 def minikube_profile_list(call):
-    """cmd/minikube/cmd/config/profile_list.go, printProfilesJSON; pkg/minikube/config/types.go, Profile."""
+    """cmd/minikube/cmd/config/profile_list.go. Measured: empty without Docker; OK without a worker node."""
+    state = "Paused" if call.at["paused"] else "OK" if call.at["running"] else "Stopped"
     runtime = {"KubernetesConfig": {"ContainerRuntime": call.at["runtime"]}}
-    profile = {"Name": "minikube", "Status": "OK" if call.at["running"] else "Stopped", "Config": runtime}
+    profile = {"Name": "minikube", "Status": "" if docker_is_off(call) else state, "Config": runtime}
     return json.dumps({"invalid": [], "valid": [profile] if call.at["runtime"] else []})
 
 
 def minikube_docker_env(call):
-    """cmd/minikube/cmd/docker-env.go; to `eval` a refusal is ``false`` (pkg/minikube/exit/exit.go, Code)."""
-    minikube_status(call)
-    if len(call.at["nodes"]) > 1 or call.at["runtime"] != "docker":
-        sys.stdout.write("false exit code 14\n")
-        raise Refused(
-            "X Exiting due to MK_USAGE: the docker-env command only supports the docker runtime", 14
-        )
-    return f'export DOCKER_TLS_VERIFY="1"\nexport DOCKER_HOST="{ENGINE}"\n'
+    """cmd/minikube/cmd/docker-env.go; to `eval` a refusal is ``false``. Measured: variables, 83 and 81."""
+    require_profile(call)
+    refusal = None
+    if not call.at["running"]:
+        refusal = Refused("* The control-plane node is not running", 83)
+    elif len(call.at["nodes"]) > 1:
+        refusal = fatal("ENV_MULTINODE_CONFLICT: docker-env needs a single node", 81)
+    elif call.at["runtime"] != "docker":
+        refusal = fatal("MK_USAGE: the docker-env command only supports the docker runtime", 14)
+    if refusal:
+        sys.stdout.write(f"false exit code {refusal.status}\n")
+        raise refusal
+    variables = {
+        "DOCKER_TLS_VERIFY": "1",
+        "DOCKER_HOST": ENGINE,
+        "DOCKER_CERT_PATH": "/home/student/.minikube/certs",
+        "MINIKUBE_ACTIVE_DOCKERD": "minikube",
+    }
+    return "".join(f'export {name}="{value}"\n' for name, value in variables.items())
 
 
 def minikube_image_build(call):
@@ -218,7 +280,14 @@ def minikube_image_ls(call):
 
 
 def minikube_image_rm(call):
-    """pkg/minikube/machine/cache_images.go, RemoveImages: who lacks it only warns."""
+    """pkg/minikube/machine/cache_images.go, RemoveImages: who lacks it only warns.
+
+    Measured: an image that a container holds stays, and the exit status is 0 all the same.
+    """
+    if call.at["image_in_use"]:
+        call.at["image_in_use"] -= 1
+        sys.stderr.write("! Failed to remove images: conflict\n")
+        return
     for node in call.at["nodes"]:
         if whole(call.others[0]) in call.images(node):
             remove(call, node, call.others[0], by_id=call.at["runtime"] != "docker")
@@ -257,6 +326,11 @@ def kind_load_docker_image(call):
         raise Refused(f'ERROR: image: "{name}" not present locally')
     for node in call.at["nodes"]:
         call.images(node)[whole(name)] = call.images(HERE)[whole(name)]
+
+
+def kubectl_config_get_contexts(call):
+    if call.others[0] not in call.at["other_contexts"]:
+        raise Refused(f"error: context {call.others[0]} not found")
 
 
 def kubectl_kustomize(call):
@@ -299,7 +373,7 @@ def kubectl_get(call):
     if call.others == ["storageclass"]:
         return "k8s.io/minikube-hostpath"  # deploy/addons/storageclass/storageclass.yaml
     if call.others == ["pvc"]:
-        return "data-zookeeper-0 data-zookeeper-1"
+        return "pvc-0 pvc-1" if "volumeName" in call.flags["-o"][0] else "data-zookeeper-0 data-zookeeper-1"
     if call.others == ["deployment/zk-app"]:
         if call.at["applied"]:
             return "deployment.apps/zk-app\n"
@@ -348,6 +422,8 @@ def _answer(call, file):
         # `minikube stop` takes the context away: cmd/minikube/cmd/stop.go, stopProfile.
         if "--context" in call.flags and not call.at["running"]:
             raise Refused(f'error: context "{call.flags["--context"][0]}" does not exist')
+        if "--context" in call.flags and call.at["paused"]:
+            raise Refused("Unable to connect to the server: net/http: TLS handshake timeout")
         sys.stdout.write((answer(call) if answer else "") or "")
     except Refused as why:
         sys.stderr.write(f"{why}\n")

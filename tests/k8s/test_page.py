@@ -93,10 +93,12 @@ def test_it_follows_the_role_also_when_the_old_masters_pod_lives_on_with_its_lab
 def test_a_class_looks_on_at_a_port_of_its_own(cluster):
     process, _ = started(cluster, "--port", "0", "--share")
     words = process.stdout.readline()
-    assert words.startswith("For the class, to look and vote:  http://")
+    assert words.startswith("For the class, to vote:  http://")
+    page_url = process.stdout.readline().split()[-1]
+    assert words.split()[-1] == f"{page_url}/vote"
     assert "█" in process.stdout.readline()
 
-    url = f"http://127.0.0.1:{words.strip().rpartition(':')[2]}"
+    url = f"http://127.0.0.1:{page_url.rpartition(':')[2]}"
     assert answer_of(f"{url}/?look") == "pod-a"
     assert httpx.post(f"{url}/upload", trust_env=False, verify=False).status_code == 403
 
