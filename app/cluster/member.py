@@ -4,7 +4,7 @@ The same in a demo's participant and in a worker. Roles are taken, never configu
 """
 
 import logging
-from dataclasses import KW_ONLY, dataclass
+from typing import TypeVar
 
 from kazoo.client import KazooClient
 
@@ -21,21 +21,53 @@ log = logging.getLogger(__name__)
 # who claims to be a transaction and is none must not keep everybody without a backup.
 _TRIES = 3
 
+_Value = TypeVar("_Value")
 
-@dataclass(eq=False)
+
+def _required(argument: str, *values: _Value | None) -> _Value:
+    """Return the value of an argument that must be given under exactly one of its names."""
+    given = [value for value in values if value is not None]
+    if len(given) != 1:
+        raise TypeError(f"Member() needs exactly one value for the argument {argument!r}")
+    return given[0]
+
+
 class Member:
-    """Stands for election, and is primary or backup in its turn. ``election.prepare`` comes first."""
+    """Stands for election, and is primary or backup in its turn. Call ``election.prepare`` first.
 
-    _client: KazooClient
-    name: str
-    _disk: Disk
-    _: KW_ONLY
-    machine: str = ""
-    ack_timeout_s: float = ACK_TIMEOUT_S
-    on_step: OnStep = quiet
-    on_change: Notify = lambda: None
+    Args:
+        client: the member's own connected client.
+        name: its name in the election and on its ACKs.
+        disk: where it keeps its copies.
+        machine: the machine that it runs on, if known. The backup should run on another one than the primary.
+        ack_timeout_s: how long it waits for an ACK as the primary.
+        on_step: called after each step of a transaction; must return quickly.
+        on_change: called when its role may have changed; must return quickly.
+        _client: another name for ``client``, as in release 12.0.
+        _disk: another name for ``disk``, as in release 12.0.
 
-    def __post_init__(self) -> None:
+    Raises:
+        TypeError: the client, the name or the disk is missing, or is given under both of its names.
+    """
+
+    def __init__(
+        self,
+        client: KazooClient | None = None,
+        name: str | None = None,
+        disk: Disk | None = None,
+        *,
+        machine: str = "",
+        ack_timeout_s: float = ACK_TIMEOUT_S,
+        on_step: OnStep = quiet,
+        on_change: Notify = lambda: None,
+        _client: KazooClient | None = None,
+        _disk: Disk | None = None,
+    ) -> None:
+        self._client = _required("client", client, _client)
+        self.name = _required("name", name)
+        self._disk = _required("disk", disk, _disk)
+        self.machine, self.ack_timeout_s = machine, ack_timeout_s
+        self.on_step, self.on_change = on_step, on_change
         # The primary that this member is until it is deposed; while its connection is away, too.
         self.leadership: Primary | None = None
         self.backup: Backup | None = None

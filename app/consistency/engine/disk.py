@@ -12,7 +12,7 @@ import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any, Protocol, cast
 
 from eventlet import semaphore
 
@@ -71,10 +71,33 @@ class Files(Protocol):
     def stat(self, path: Path, /) -> os.stat_result: ...
 
 
-class Disk:
-    """Copies of payloads, each under its transaction's id and digest, so that none overwrites another."""
+class Attachments(Protocol):
+    """Data that payloads only refer to, kept on the same disk as the copies of those payloads."""
 
-    def __init__(self, folder: Path, files: Files = os) -> None:
+    def fetch(self, job_id: str, payload: bytes) -> None:
+        """Store the data that ``payload`` refers to. Raises OSError or PayloadUnavailable."""
+
+    def has(self, job_id: str, payload: bytes) -> bool:
+        """Return whether the data that ``payload`` refers to is stored."""
+
+    def drop(self, job_id: str) -> None:
+        """Remove the data of a transaction whose copy was discarded."""
+
+
+class Disk:
+    """Copies of payloads, each under its transaction's id and digest, so that none overwrites another.
+
+    Args:
+        folder: the folder of the copies. It is created if it is missing.
+        attachments: if given, a copy counts only together with the data that it refers to. A ``Files``
+            object in this position is taken as ``files``, which is the argument order of release 12.0.
+        files: the file system calls to use.
+    """
+
+    def __init__(self, folder: Path, attachments: Attachments | Files | None = None, files: Files = os) -> None:
+        if files is os and hasattr(attachments, "fsync"):
+            attachments, files = None, cast(Files, attachments)
+        self._attachments = cast(Attachments | None, attachments)
         self.folder = folder  # one participant's alone
         self._files = files  # the machine's own, or what answers as it does
         # Who saves a copy and may yet drop it, or relies on one that is there, takes turns: a participant's
@@ -87,6 +110,8 @@ class Disk:
 
     def save(self, job_id: str, payload: bytes) -> bool:
         """Keep a copy, synced when this returns. False if it was there already. Raises OSError."""
+        if self._attachments is not None:
+            self._attachments.fetch(job_id, payload)
         digest, files = sha256(payload), self._files
         target = self._path(job_id, digest)
         if self.load(job_id, digest) is not None:
@@ -125,6 +150,8 @@ class Disk:
         except OSError as error:
             log.error("the copy of %s can't be read: %s", job_id, error)
             return None
+        if self._attachments is not None and sha256(payload) == digest:
+            return payload if self._attachments.has(job_id, payload) else None
         return payload if sha256(payload) == digest else None
 
     def discard(self, job_id: str, digest: str) -> None:
@@ -132,6 +159,8 @@ class Disk:
         with suppress(FileNotFoundError):
             self._files.unlink(self._path(job_id, digest))
             fsync(self.folder, self._files)
+        if self._attachments is not None:
+            self._attachments.drop(job_id)
 
     def may_hold(self, job_id: str) -> bool:
         """Whether any copy was ever kept here under this id; asks no disk."""
