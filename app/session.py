@@ -71,8 +71,15 @@ class WorkerSession:
         self.nodes = Nodes(client, self._someone_changed)
         self.slot = Slot(client, name, changed, by_number=own.local.classroom)
         self.config = ConfigReplica(client, name, node=self._description)
-        disk, machine = own.disk, own.local.machine
-        self.member = Member(client, name, disk, machine=machine, on_step=self._stepped, on_change=changed)
+        self.member = Member(
+            client,
+            name,
+            own.disk,
+            machine=own.local.machine,
+            on_step=self._stepped,
+            on_change=changed,
+            expire_records=False,  # a record is a job; the master moves it to /ended when the job is over
+        )
         self.sweeper = Sweeper(client, own.disk)
         hands_for = partial(TaskWorker, client, name, own.shared, own.computing, self._share)
         self.crew = TaskWorkers(client, hands_for, self._doing_changed, self.sweeper.job_ended)

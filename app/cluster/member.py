@@ -43,6 +43,7 @@ class Member:
         ack_timeout_s: how long it waits for an ACK as the primary.
         on_step: called after each step of a transaction; must return quickly.
         on_change: called when its role may have changed; must return quickly.
+        expire_records: passed on to :class:`Primary`.
         _client: another name for ``client``, as in release 12.0.
         _disk: another name for ``disk``, as in release 12.0.
 
@@ -60,6 +61,7 @@ class Member:
         ack_timeout_s: float = ACK_TIMEOUT_S,
         on_step: OnStep = quiet,
         on_change: Notify = lambda: None,
+        expire_records: bool = True,
         _client: KazooClient | None = None,
         _disk: Disk | None = None,
     ) -> None:
@@ -68,6 +70,7 @@ class Member:
         self._disk = _required("disk", disk, _disk)
         self.machine, self.ack_timeout_s = machine, ack_timeout_s
         self.on_step, self.on_change = on_step, on_change
+        self._expire_records = expire_records
         # The primary that this member is until it is deposed; while its connection is away, too.
         self.leadership: Primary | None = None
         self.backup: Backup | None = None
@@ -97,7 +100,12 @@ class Member:
             self._acting = True
         else:
             primary = Primary(
-                self._client, self._disk, epoch, ack_timeout_s=self.ack_timeout_s, on_step=self.on_step
+                self._client,
+                self._disk,
+                epoch,
+                ack_timeout_s=self.ack_timeout_s,
+                on_step=self.on_step,
+                expire_records=self._expire_records,
             )
             self.lost = primary.take_over(previous)  # InDoubt is the candidate's: it looks again
             self.leadership, self._acting = primary, True

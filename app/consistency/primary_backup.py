@@ -115,7 +115,17 @@ class DiskRefused(Refused):
 
 
 class Primary:
-    """Takes transactions while its epoch is in force."""
+    """Takes transactions while its epoch is in force.
+
+    Args:
+        client: a connected client.
+        disk: where the primary keeps its copies.
+        epoch: the epoch in which it is the primary.
+        ack_timeout_s: how long to wait for the backup's ACK before aborting.
+        on_step: called after each step of a transaction; must return quickly.
+        expire_records: whether to delete the records of old decided transactions. Pass False if a committed
+            record stands for work that is still to be done; the caller then removes the records itself.
+    """
 
     def __init__(
         self,
@@ -125,10 +135,12 @@ class Primary:
         *,
         ack_timeout_s: float = ACK_TIMEOUT_S,
         on_step: OnStep = quiet,
+        expire_records: bool = True,
     ) -> None:
         # The epoch is another one when the backup changes; the primary in it is always this one.
         self._client, self._disk, self.epoch = client, disk, epoch
         self.ack_timeout_s, self._on_step = ack_timeout_s, on_step
+        self._expire_records = expire_records
         self._decisions = 0
         self._in_doubt: dict[tuple[str, Digest], None] = {}  # attempts that have ended so
 
@@ -277,7 +289,8 @@ class Primary:
             return decided
         self._on_step(decision, job_id)
         self._decisions += 1
-        tidy(self._client, self.epoch, self._decisions)
+        if self._expire_records:
+            tidy(self._client, self.epoch, self._decisions)
         return outcome
 
     def _discard(self, job_id: str, digest: Digest) -> None:
