@@ -86,7 +86,7 @@ def copy(source: Path, target: Path, described: tuple[int, str] | None = None) -
     """Copy a file by the kernel; it appears whole, and synced, also when others copy the same.
 
     ``described``: the size in bytes and the sha256 that it must have; without them, who relies on it checks.
-    Raises Damaged if ``source`` is missing or another one, or OSError; then nothing is left.
+    Raises Damaged if ``source`` is missing, unreadable or another one, or OSError; then nothing is left.
     """
     part = target.with_name(f"{target.name}.{uuid.uuid4().hex[:8]}{PART}")
     with new_file(part):
@@ -94,6 +94,10 @@ def copy(source: Path, target: Path, described: tuple[int, str] | None = None) -
             shutil.copyfile(source, part)
         except FileNotFoundError as error:
             raise Damaged(f"{source.name} is missing") from error
+        except OSError as error:
+            if _is_readable(source):
+                raise  # the target's disk has failed
+            raise Damaged(f"{source.name} can't be read: {error.strerror}") from error
         with _syncing(part):  # what was copied is what is checked; the disk writes it meanwhile
             whole = described is None or is_whole(part, *described)
         if not whole:
@@ -104,13 +108,24 @@ def copy(source: Path, target: Path, described: tuple[int, str] | None = None) -
 
 
 def is_whole(path: Path, size: int, sha256: str) -> bool:
-    """Whether a file is there, byte for byte."""
+    """Whether a file is there, byte for byte. A file that can't be read counts as damaged."""
     try:
         with path.open("rb") as handle:
             same_size = os.fstat(handle.fileno()).st_size == size
             return same_size and hashlib.file_digest(handle, "sha256").hexdigest() == sha256
-    except FileNotFoundError:
+    except OSError:
         return False
+
+
+def _is_readable(path: Path) -> bool:
+    """Whether a file can be read to its end. The error of a failed copy doesn't say which side failed."""
+    try:
+        with path.open("rb") as handle:
+            while handle.read(_BLOCK_BYTES):
+                continue
+    except OSError:
+        return False
+    return True
 
 
 def settle(path: Path) -> tuple[int, int]:
