@@ -111,6 +111,8 @@ class Member:
             self.leadership, self._acting = primary, True
         self.on_change()
         self.leadership.drop_the_aborted()  # without a reply the candidate looks again
+        if epoch.backup is not None:  # copying must not delay the recording of a backup
+            self.lost = self.leadership.fetch_missing(self.lost)
 
     def _back_up(self, epoch: Epoch) -> None:
         self.leadership, self._acting = None, False

@@ -54,7 +54,7 @@ from app.consistency.engine.transactions import (
 )
 from app.errors import Aborted, Fenced, IdConflict, InDoubt, Malformed, NoBackup, PayloadUnavailable, Refused
 from app.zookeeper import client as zk, paths
-from app.zookeeper.reconcile import Reconciler, troubles_of
+from app.zookeeper.reconcile import Reconciler, later, troubles_of
 from app.zookeeper.roots import children, make_missing
 
 log = logging.getLogger(__name__)
@@ -63,6 +63,8 @@ log = logging.getLogger(__name__)
 ACK_TIMEOUT_S = 10.0
 # Copies that a backup makes at the same time: one bad or slow payload never holds up the next.
 _COPIERS = 8
+# Seconds until a backup repeats a copy that failed. The pause doubles up to the second value.
+_RETRY_S, _RETRY_MOST_S = 1.0, 30.0
 
 _NO_BACKUP = "no backup is ready, so two copies can't be promised: nothing was written; try again later"
 # For the log and the pod's card, until the next one that can be.
@@ -426,6 +428,31 @@ class Primary:
             return False
         return True
 
+    def fetch_missing(self, job_ids: list[str]) -> list[str]:
+        """Try again to copy the committed payloads that :meth:`take_over` could not get.
+
+        Args:
+            job_ids: the transactions whose copies are missing.
+
+        Returns:
+            The transactions whose copies are still missing.
+        """
+        return [job_id for job_id in job_ids if not self._fetch(job_id)]
+
+    def _fetch(self, job_id: str) -> bool:
+        """Return True if our disk has the copy now, or if the copy isn't needed any more."""
+        try:
+            with self._disk.locks.hold(job_id, zk.STEP_S):
+                deadline = zk.Deadline(zk.STEP_S)
+                found = zk.get(self._client, paths.job(job_id), deadline)
+                if found is None or is_used(self._client, job_id, deadline):
+                    return True
+                step = backup_step(read_outcome(self._client, job_id, deadline), found[0], blanked=False)
+                return step == "drop" or (step == "copy" and self._keep(job_id, found[0]))
+        except (Malformed, OSError, *zk.NO_REPLY) as error:
+            log.info("%s is still missing: %r", job_id, error)
+            return False
+
     # -- what ended in doubt --
 
     def drop_the_aborted(self) -> None:
@@ -473,6 +500,7 @@ class Backup:
         self._client, self._disk, self.epoch = client, disk, epoch
         self._name, self._on_step = name, on_step
         self._seen: set[str] = set()
+        self._retrying: set[str] = set()  # the transactions for which a retry is scheduled
         self._copiers = eventlet.GreenPool(_COPIERS)
         self.wait = self._copiers.waitall  # until all copies that are under way have ended
         self._running = False
@@ -501,7 +529,7 @@ class Backup:
                 self._seen.add(job_id)
                 self._copiers.spawn_n(self._try_to_copy, job_id)
 
-    def _try_to_copy(self, job_id: str) -> None:
+    def _try_to_copy(self, job_id: str, failures: int = 0) -> None:
         try:
             self._copy(job_id, acknowledge=True)
         except zk.NO_REPLY as error:
@@ -513,8 +541,21 @@ class Backup:
         except (OSError, PayloadUnavailable) as error:
             if self._running:
                 self._troubles.met(_NOT_KEPT, error)
+                self._retry_later(job_id, failures + 1)
         else:
             self._troubles.over(_NOT_KEPT)
+
+    def _retry_later(self, job_id: str, failures: int) -> None:
+        """Repeat a failed copy on a timer, because no watch fires when a file or a disk is repaired."""
+
+        def retry() -> None:
+            self._retrying.discard(job_id)
+            if self._running and job_id in self._seen:
+                self._copiers.spawn_n(self._try_to_copy, job_id, failures)
+
+        if job_id not in self._retrying:
+            self._retrying.add(job_id)
+            eventlet.spawn_after(later(_RETRY_S, failures, _RETRY_MOST_S), retry)
 
     def _copy(self, job_id: str, *, acknowledge: bool) -> None:
         """Take the step that is due; ``acknowledge`` is False while we catch up, before we are the backup.
