@@ -92,6 +92,7 @@ class WorkerSession:
         self._troubles = troubles_of(client)
         self._troubles.on_change = self.config.announce
         self._live: frozenset[str] = frozenset()
+        self._swept_in_epoch: int | None = None
         self.master: Master | None = None
 
     def start(self) -> None:
@@ -173,6 +174,9 @@ class WorkerSession:
             self.master = self._new_master(primary)
             self.master.start()
             log.info("%s leads in epoch %d", self._own.name, primary.epoch.number)
+        if primary is not None and primary.epoch.number != self._swept_in_epoch:
+            self._swept_in_epoch = primary.epoch.number
+            self.sweeper.sweep_now()  # a new backup copies the uploads from the shared volume
         self._own.label.set(leads=self.member.primary is not None)
         self.config.announce()
         self._own.on_cluster()

@@ -223,8 +223,12 @@ class UploadDisk(Disk):
     def drop_abandoned(self) -> None:
         """Remove bytes that have had no manifest for long: their primary died before it published any."""
         for blob in self._blobs.iterdir():
-            if blob.name[0] != "." and time.time() - blob.stat().st_mtime > _ABANDONED_AFTER_S:
-                self.drop(blob.name.partition(".")[0])
+            try:
+                if blob.name[0] != "." and time.time() - blob.stat().st_mtime > _ABANDONED_AFTER_S:
+                    for job_id in paths.usable([blob.name.partition(".")[0]]):
+                        self.drop(job_id)
+            except OSError as error:  # one bad entry must not stop the sweep
+                log.info("%s is not removed: %r", blob.name, error)
 
     def kept(self) -> set[str]:
         """The ids of all jobs of which something is here."""
@@ -264,7 +268,8 @@ class Sweeper:
     def __init__(self, client: KazooClient, disk: UploadDisk) -> None:
         self._client = client
         self._disk = disk
-        self._ended: set[str] = set()  # the jobs to ask about; none: about all whose copies are here
+        self._ended: set[str] = set()  # the jobs that are still to be checked
+        self._full_sweep = zk.Deadline(0.0)  # when all copies on this disk are next checked
         self._unknown: dict[str, float] = {}  # since when the store has had no record of them
         self._reconciler = Reconciler(client, "copies of uploads", self._sweep, recheck_s=_SWEEP_S)
         self.start, self.stop = self._reconciler.start, self._reconciler.stop
@@ -275,12 +280,21 @@ class Sweeper:
             self._ended.add(job_id)
             self._reconciler.wake()
 
+    def sweep_now(self) -> None:
+        """Check all copies at once, because another worker is about to need the shared ones."""
+        self._full_sweep = zk.Deadline(0.0)
+        self._reconciler.wake()
+
     def _sweep(self) -> None:
         """Without a reply this is done again soon, with the jobs that are left."""
         try:
-            if not self._ended:
+            # The deadline matters on a busy worker, where jobs end so often that the timer never fires.
+            if not self._ended or self._full_sweep.passed:
+                self._full_sweep = zk.Deadline(_SWEEP_S)
+                kept = paths.usable(tpool.execute(self._disk.kept))
+                self._ended.update(kept)
                 tpool.execute(self._disk.drop_abandoned)
-            job_ids = sorted(self._ended or tpool.execute(self._disk.kept))
+            job_ids = sorted(self._ended)
         except OSError as error:
             log.warning("the disk is not swept: %s", error)
             return
