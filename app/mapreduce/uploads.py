@@ -170,6 +170,25 @@ class UploadDisk(Disk):
         """What was received is this job's upload. Not yet synced."""
         spool.path.replace(self.blob(job_id, spool.sha256))
 
+    def restore(self, spool: Spool, job_id: str, manifest: Manifest) -> None:
+        """Repair our copy and the shared copy of an upload that was sent again.
+
+        Args:
+            spool: the bytes that were received.
+            job_id: the job that they belong to.
+            manifest: the job's stored manifest, which describes the same bytes.
+
+        Raises:
+            OSError: a disk can't store the upload.
+            Damaged: the received bytes can't be read back.
+        """
+        blob = self.blob(job_id, manifest.sha256)
+        if not volume.is_whole(blob, manifest.size, manifest.sha256):
+            volume.sync(spool.path)  # before it has the name: a copy with a manifest counts as synced
+            self.name(spool, job_id)
+            volume.sync(blob)
+        self.whole(job_id, manifest)
+
     # -- as the protocol's disk --
 
     def save(self, job_id: str, payload: bytes) -> bool:

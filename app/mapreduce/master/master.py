@@ -20,8 +20,10 @@ from eventlet.semaphore import Semaphore
 from app.cluster.nodes import Nodes
 from app.concurrency import run_all
 from app.consistency.engine.disk import KeyedLock
+from app.consistency.engine.transactions import is_used
 from app.errors import Busy, Fenced, InDoubt, Malformed, Refused
 from app.jobs.calls import Check, Raised
+from app.jobs.files import Damaged
 from app.jobs.job import Unusable
 from app.mapreduce import volume
 from app.mapreduce.job_code import OtherCode
@@ -113,7 +115,10 @@ class Master:
         self._survey.received(job_id)
         with self._locks.hold(job_id):
             places = paths.job(job_id), paths.ended(job_id)
-            known = any(zk.get_all(self.client, places, zk.Deadline(zk.STEP_S)))
+            record, ended = zk.get_all(self.client, places, zk.Deadline(zk.STEP_S))
+            known = bool(record or ended)
+            if record and record[0] == manifest.to_bytes():
+                self._restore(job_id, manifest, spool)
             new = None if known else self._prepare(job_id, manifest, spool)
             try:
                 self.primary.submit(job_id, manifest.to_bytes())
@@ -122,6 +127,18 @@ class Master:
                     self._drop(job_id)
                 raise
             return self._begin(job_id, manifest, new)
+
+    def _restore(self, job_id: str, manifest: Manifest, spool: Spool) -> None:
+        """Keep the bytes of a repeated upload if its job still needs them: all copies may have been lost."""
+        try:
+            if is_used(self.client, job_id, zk.Deadline(zk.STEP_S)):
+                return
+            with self._disk.locks.hold(job_id):
+                tpool.execute(self._disk.restore, spool, job_id, manifest)
+            if is_used(self.client, job_id, zk.Deadline(zk.STEP_S)):  # its clean-up may have run already
+                tpool.execute(self._shared.upload(job_id, manifest.sha256).unlink, missing_ok=True)
+        except (Damaged, OSError, *zk.NO_REPLY) as error:  # the response depends on the record alone
+            log.warning("%s was sent again, but its copies were not repaired: %r", job_id, error)
 
     def _prepare(self, job_id: str, manifest: Manifest, spool: Spool) -> NewJob:
         """At once: our own copy, the shared one, and a look at it, which shows whether it is usable."""
