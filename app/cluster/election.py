@@ -12,6 +12,7 @@ own seat, because kazoo silently opens a new session after an expiry, and a depo
 So the one that takes over is the recorded backup, and a backup is recorded only when it has all the copies.
 Two disks are to fail alone. So who is next in line on the leader's own machine lets the first from another
 pass, by taking a new seat at the end; a recorded backup does so only when that one has the copies, too.
+A candidate whose own disk can't store the copies also takes a new seat at the end, if another one is waiting.
 (Hunt et al., USENIX ATC 2010, section 2.4: leader election with ephemeral sequential znodes.)
 """
 
@@ -38,6 +39,8 @@ log = logging.getLogger(__name__)
 
 # Seconds after trouble whose end no watch tells: a full disk, a lost reply.
 _TROUBLE_S = 3.0
+# After so many disk errors in a row, a candidate leaves its role to the candidates behind it.
+_DISK_TRIES = 3
 _NOT_NOW: tuple[type[Exception], ...] = (
     *zk.NO_REPLY, zk.TransactionFailed, NoNodeError, InDoubt, PayloadUnavailable, OSError
 )  # fmt: skip
@@ -175,6 +178,8 @@ class Candidate:
         self._mark = mark(machine)  # of what it shares with those who fail when it does, if that is known
         self._roles = roles
         self.seat: str | None = None
+        self._disk_errors = 0  # in a row
+        self._stepped_aside = False  # whether the last seat was given up because of them
         self._before = NO_EPOCH  # the epoch that I ended by taking over
         self._last = NO_EPOCH  # as we have seen it
         self._reconciler = Reconciler(
@@ -197,6 +202,27 @@ class Candidate:
         line = self._look(deadline)
         self._leave_spare_seats(line, deadline)
         step = next_step(self.seat, line)
+        try:
+            self._carry_out(step, line, deadline)
+        except zk.NO_REPLY:
+            raise  # a timeout can be an OSError, too
+        except OSError as error:
+            self._disk_errors += 1
+            if self._disk_errors < _DISK_TRIES or self.seat not in line.seats[:-1]:
+                raise
+            self._step_aside(error)
+            return Step.LET_PASS
+        self._disk_errors = 0
+        return step
+
+    def _step_aside(self, error: OSError) -> None:
+        """Give up our seat, so that a candidate with a working disk gets the role."""
+        log.error("%s moves to the end of the election queue because its disk fails: %s", self._name, error)
+        self._roles.stand_by()
+        self._disk_errors, self._stepped_aside = 0, True
+        zk.wait(self._client.delete_async(paths.seat(self.seat)), zk.Deadline(zk.STEP_S))
+
+    def _carry_out(self, step: Step, line: Queue, deadline: zk.Deadline) -> None:
         match step:
             case Step.SIT_DOWN:
                 self._roles.stand_by()
@@ -229,7 +255,6 @@ class Candidate:
                 self._roles.back_up(line.epoch)
             case Step.STAND_BY:
                 self._roles.stand_by()
-        return step
 
     def _look(self, deadline: zk.Deadline) -> Queue:
         wake = self._reconciler.wake
@@ -262,9 +287,12 @@ class Candidate:
         seats = in_line(children(self._client, paths.ELECTION, deadline))
         self.seat = next(self._ours(seats, deadline), None)
         if self.seat is None:
-            prefix = paths.seat(f"{self._name}~{uuid.uuid4().hex[:6]}{self._mark}~")
+            # With its machine's mark, a candidate whose disk fails could be let to the front again.
+            machine = "" if self._stepped_aside else self._mark
+            prefix = paths.seat(f"{self._name}~{uuid.uuid4().hex[:6]}{machine}~")
             made = zk.wait(self._client.create_async(prefix, b"", ephemeral=True, sequence=True), deadline)
             self.seat = made.rsplit("/", 1)[1]
+        self._stepped_aside = False
 
     def _leave_spare_seats(self, line: Queue, deadline: zk.Deadline) -> None:
         """Delete what an unanswered create of ours has made after we took another seat.
