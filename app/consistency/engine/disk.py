@@ -39,6 +39,10 @@ class KeyedLock:
     def __init__(self) -> None:
         self._taken: dict[str, tuple[Any, int]] = {}  # id -> (semaphore, how many hold it or wait for it)
 
+    def is_held(self, job_id: str) -> bool:
+        """Return whether a green thread holds this transaction's lock or waits for it."""
+        return job_id in self._taken
+
     @contextmanager
     def hold(self, job_id: str, patience_s: float | None = None) -> Iterator[None]:
         """Go on when it is our turn; or without one, when our patience ends."""

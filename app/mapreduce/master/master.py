@@ -98,9 +98,28 @@ class Master:
 
     # -- uploads --
 
-    def admit(self) -> None:
-        """Whether an upload has a chance now: asked before a byte of it is received. Raises TooFewNodes."""
+    def admit(self, job_id: str | None = None) -> None:
+        """Check that an upload can be accepted, before any of it is received.
+
+        Args:
+            job_id: the upload's id, if it has a key. A repeated upload is admitted with any number of
+                workers, so that its sender learns what became of the first request.
+
+        Raises:
+            TooFewNodes: the upload is new, and too few workers are alive.
+        """
+        if job_id is None or not self._locks.is_held(job_id):  # else submit waits for the first request
+            self._require_workers(job_id)
+
+    def _is_recorded(self, job_id: str) -> bool:
+        deadline = zk.Deadline(zk.STEP_S)
+        zk.wait(self.client.sync_async(paths.JOBS), deadline)  # our server may lag
+        return any(zk.get_all(self.client, (paths.job(job_id), paths.ended(job_id)), deadline))
+
+    def _require_workers(self, job_id: str | None) -> None:
         if (live := len(self._nodes.live)) < (needed := self.min_nodes()):
+            if job_id is not None and self._is_recorded(job_id):
+                return
             rule = f"this cluster takes uploads with {needed} (MIN_NODES; the protocols need 3)"
             raise TooFewNodes(f"{live} of {needed} workers are alive, and {rule}: nothing was stored")
 
@@ -110,10 +129,10 @@ class Master:
         Raises as :meth:`Primary.submit`; or Unusable, or OSError of a disk that can't keep it: then nothing
         was stored.
         """
-        self.admit()
         manifest = Manifest(job=kind, name=name, size=spool.size, sha256=spool.sha256)
         self._survey.received(job_id)
         with self._locks.hold(job_id):
+            self._require_workers(job_id)
             places = paths.job(job_id), paths.ended(job_id)
             record, ended = zk.get_all(self.client, places, zk.Deadline(zk.STEP_S))
             known = bool(record or ended)
