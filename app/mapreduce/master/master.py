@@ -227,6 +227,8 @@ class Master:
         try:
             self._join_the_line(runner.progress)
             self._places.acquire()
+            if self._stopped:  # stop() frees the place of each runner that it kills
+                return
             place = hubs.get_hub().schedule_call_global(_LINE_S, self._places.release)
             for other, _ in self._runners.values():
                 other.progress.place = max(0, other.progress.turn - runner.progress.turn)
