@@ -204,8 +204,6 @@ class Candidate:
         step = next_step(self.seat, line)
         try:
             self._carry_out(step, line, deadline)
-        except zk.NO_REPLY:
-            raise  # a timeout can be an OSError, too
         except OSError as error:
             self._disk_errors += 1
             if self._disk_errors < _DISK_TRIES or self.seat not in line.seats[:-1]:

@@ -98,7 +98,9 @@ class Disk:
         files: the file system calls to use.
     """
 
-    def __init__(self, folder: Path, attachments: Attachments | Files | None = None, files: Files = os) -> None:
+    def __init__(
+        self, folder: Path, attachments: Attachments | Files | None = None, files: Files = os
+    ) -> None:
         if files is os and hasattr(attachments, "fsync"):
             attachments, files = None, cast(Files, attachments)
         self._attachments = cast(Attachments | None, attachments)
@@ -154,9 +156,9 @@ class Disk:
         except OSError as error:
             log.error("the copy of %s can't be read: %s", job_id, error)
             return None
-        if self._attachments is not None and sha256(payload) == digest:
-            return payload if self._attachments.has(job_id, payload) else None
-        return payload if sha256(payload) == digest else None
+        if sha256(payload) != digest:
+            return None
+        return payload if self._attachments is None or self._attachments.has(job_id, payload) else None
 
     def discard(self, job_id: str, digest: str) -> None:
         """Drop a copy: only on an explicit "aborted", or if its transaction was provably never published."""
