@@ -4,9 +4,11 @@ One job's tasks run in many processes. Between two of them its file may be edite
 offer names the code that its master has, and a result by any other doesn't count.
 """
 
+import ast
 import hashlib
 import os
 import re
+import warnings
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import lru_cache
@@ -17,9 +19,6 @@ from app.jobs.files import Damaged
 
 # Each file that a job's code can be in: its module, its path, and what changes with it.
 Files = tuple[tuple[str, str, int, int], ...]
-
-# What an import statement names; also one behind a colon, or on several lines.
-_IMPORT = re.compile(r"(?:^|[:;])[ \t]*(?:from|import)\b((?:\\\n|[^\n(])*(?:\([^)]*\))?)", re.MULTILINE)
 
 
 class OtherCode(Damaged):
@@ -61,15 +60,35 @@ def check(job: str, code: str, found: Files) -> None:
 def codes(found: Files) -> dict[str, str]:
     """By module. A package is one, whichever of its files are imported."""
     texts = dict.fromkeys((module for module, *_ in found), "")
+    imports: dict[str, list[str]] = {module: [] for module in texts}
     for module, path, *_ in found:
         with suppress(FileNotFoundError):  # nor is it among the next files()
-            texts[module] += Path(path).read_text(encoding="utf-8", errors="replace") + "\n"
-    return {one: hashlib.sha256(repr(_with_imports(one, texts, {})).encode()).hexdigest() for one in texts}
+            texts[module] += Path(path).read_text(encoding="utf-8", errors="surrogateescape") + "\n"
+            imports[module] += _imported_names(Path(path).read_bytes())
+    return {
+        module: hashlib.sha256(repr(_with_imports(module, texts, imports, {})).encode()).hexdigest()
+        for module in texts
+    }
 
 
-def _with_imports(module: str, texts: Mapping[str, str], known: dict[str, str]) -> dict[str, str]:
+@lru_cache(maxsize=256)
+def _imported_names(source: bytes) -> tuple[str, ...]:
+    """Every name in a file's import statements, in order; every word of a file that can't be parsed."""
+    try:
+        with warnings.catch_warnings(action="ignore"):  # the process that imports the file reports them
+            tree = ast.parse(source)
+    except (SyntaxError, ValueError, RecursionError, MemoryError):
+        return tuple(re.findall(r"\w+", source.decode(errors="replace")))
+    statements = [node for node in ast.walk(tree) if isinstance(node, ast.Import | ast.ImportFrom)]
+    statements.sort(key=lambda node: (node.lineno, node.col_offset))
+    return tuple(name for node in statements for name in re.findall(r"\w+", ast.unparse(node)))
+
+
+def _with_imports(
+    module: str, texts: Mapping[str, str], imports: Mapping[str, list[str]], known: dict[str, str]
+) -> dict[str, str]:
     known[module] = texts[module]
-    for word in re.findall(r"\w+", " ".join(_IMPORT.findall(texts[module]))):
-        if word in texts and word not in known:
-            _with_imports(word, texts, known)
+    for name in imports[module]:
+        if name in texts and name not in known:
+            _with_imports(name, texts, imports, known)
     return known
