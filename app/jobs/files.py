@@ -6,6 +6,7 @@ process, and no worker.
 """
 
 import codecs
+import errno
 import mmap
 import re
 import zlib
@@ -53,6 +54,10 @@ class Slice(BaseModel, frozen=True, extra="forbid"):
             data = b64decode(self.inline) if self.inline is not None else self._of_file()
         except FileNotFoundError as error:
             raise Damaged(f"{self.file.name} is missing", index) from error
+        except OSError as error:
+            if error.errno != errno.EIO:
+                raise
+            raise Damaged(f"{self.file.name} can't be read: {error.strerror}", index) from error
         except ValueError:  # it is no base64, or ends behind the file's end
             data = b""
         if len(data) != self.size or zlib.crc32(data) != self.crc32:
