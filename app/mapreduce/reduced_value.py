@@ -2,6 +2,10 @@
 
 Written once by the master, read by every worker that maps with it; it can be read with two hosts gone.
 A value too large for a znode is a file on the shared volume, and the object holds its name and checksum.
+
+A job that restarts with other code gets a new object under the same name. Invariant: no value of the old
+object reaches the new one. Two rules ensure that. Every store of a master is one transaction with a check of
+its epoch (the view number of Liskov & Cowling 2012), and the other workers never store anything.
 """
 
 import uuid
@@ -12,13 +16,13 @@ from typing import Annotated, Any
 
 from eventlet import tpool
 from kazoo.client import KazooClient
-from kazoo.exceptions import NodeExistsError
+from kazoo.exceptions import BadVersionError, NodeExistsError
 from pydantic import Field
 
-from app.consistency.engine.replicas import Replicas
+from app.consistency.engine.replicas import NoReply, Offline, Replicas
 from app.consistency.engine.versions import UNWRITTEN, Version, Versioned, encode
-from app.consistency.quorum import N, Quorum, R, Register, W
-from app.errors import TooFewReplicas
+from app.consistency.quorum import N, Quorum, R, Register, W, newest
+from app.errors import Fenced, Malformed, TooFewReplicas
 from app.jobs.calls import Crc32, Made
 from app.jobs.files import Slice
 from app.mapreduce import volume
@@ -34,7 +38,7 @@ _TOO_FEW = (
     f"{W} of the {N} replicas of its reduced value are needed, and fewer are served: start more workers"
 )
 # Commits what the first argument adds to a transaction.
-Commit = Callable[[Callable[[Any], object], zk.Deadline], object]
+Commit = Callable[[Callable[[Any], object], zk.Deadline], Any]
 
 
 class _Elsewhere(Record):
@@ -46,15 +50,69 @@ class _Elsewhere(Record):
     crc32: Crc32
 
 
-class ReducedValue:
-    """One job's reduced value. All replicas are reached by one session, so what can fail here is a host."""
+class _FencedReplicas(Replicas):
+    """Replicas that accept a store only while the master's epoch is in force."""
 
-    def __init__(self, client: KazooClient, job_id: str, shared: Volume) -> None:
+    def __init__(self, object_id: str, client: KazooClient, commit: Commit) -> None:
+        super().__init__(object_id, [client] * N)
+        self._commit = commit
+
+    def store(
+        self, index: int, data: bytes, znode_version: int, deadline: zk.Deadline
+    ) -> int | Offline | NoReply | None:
+        def build(transaction: Any) -> None:
+            transaction.check(paths.host(index), -1)
+            transaction.set_data(self._path(index), data, version=znode_version)
+
+        if not self._clients[index - 1].connected:
+            return Offline("no connection; nothing was sent")
+        try:
+            version: int = self._commit(build, deadline)[1].version
+        except (Fenced, Malformed) as error:  # the epoch's check has failed
+            return Offline(str(error))
+        except zk.TransactionFailed as rejected:
+            if isinstance(rejected.cause, BadVersionError):
+                return None
+            return Offline("no live host" if rejected.index == 0 else "no data")
+        except zk.NO_REPLY:
+            return NoReply()
+        return version
+
+
+class _RegisterWithoutWriteBack(Register):
+    """A worker's view of the value.
+
+    The master offers the tasks that need the value only after W replicas hold it. Any R replicas therefore
+    include it, and a read has no write to complete.
+    """
+
+    def read(self) -> Versioned:
+        readings = self._query(R, zk.Deadline(TIMEOUT_S))
+        return newest(reading.held for reading in readings.values())
+
+
+class ReducedValue:
+    """One job's reduced value. All replicas are reached by one session, so what can fail here is a host.
+
+    Args:
+        client: a connected client.
+        job_id: the job.
+        shared: the shared volume, for a value that is too large for a znode.
+        commit: the master's ``Primary.commit``, which fences its stores. A worker that only reads has none.
+    """
+
+    def __init__(
+        self, client: KazooClient, job_id: str, shared: Volume, commit: Commit | None = None
+    ) -> None:
         self._client = client
         self._job_id = job_id
         self._shared = shared
-        replicas = Replicas(paths.matrix(job_id), [client] * N)
-        self._register = Register(replicas, Quorum(N, W, R), timeout_s=TIMEOUT_S)
+        name, quorum = paths.matrix(job_id), Quorum(N, W, R)
+        self._register = (
+            _RegisterWithoutWriteBack(Replicas(name, [client] * N), quorum, timeout_s=TIMEOUT_S)
+            if commit is None
+            else Register(_FencedReplicas(name, client, commit), quorum, timeout_s=TIMEOUT_S)
+        )
         self.close = self._register.close
 
     def create(

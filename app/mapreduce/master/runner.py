@@ -60,7 +60,7 @@ class Runner:
         self._board = Board(resources, self._id, self._new)
         self._planning = Planning(resources, progress, self._board, self._new)
         self._phases = Phases(resources, progress, self._planning, self._board, self._tell)
-        self._reduced_value = ReducedValue(self._client, self._id, self._shared)
+        self._reduced_value = ReducedValue(self._client, self._id, self._shared, self._primary.commit)
         self._outputs: set[str] = set()  # the names of those that we have written, whatever came of them
         self._may_be_gone = False  # whoever is tired of a job that waits deletes its record
         self._raised = self._waited = 0  # tries that ended so
