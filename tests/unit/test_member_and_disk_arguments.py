@@ -1,0 +1,43 @@
+"""Disk and Member accept the arguments of releases 11.0 and 12.0."""
+
+import os
+from unittest.mock import Mock
+
+import pytest
+from kazoo.client import KazooClient
+
+from app.cluster.member import Member
+from app.consistency.engine.disk import Attachments, Disk, sha256
+
+
+@pytest.mark.parametrize("form", ["second", "third", "keyword"])
+def test_a_disk_uses_the_given_file_calls(tmp_path, form):
+    files = Mock(wraps=os)
+    arguments = {"second": [files], "third": [None, files], "keyword": []}[form]
+    Disk(tmp_path, *arguments, **({} if arguments else {"files": files})).save("job", b"data")
+    files.rename.assert_called_once()
+
+
+@pytest.mark.parametrize("by_keyword", [False, True])
+def test_a_copy_counts_only_with_its_attachments(tmp_path, by_keyword):
+    attachments = Mock(spec=Attachments)
+    disk = Disk(tmp_path, attachments=attachments) if by_keyword else Disk(tmp_path, attachments)
+    disk.save("job", b"data")
+    attachments.fetch.assert_called_once_with("job", b"data")
+    assert disk.load("job", sha256(b"data")) == b"data"
+    attachments.has.return_value = False
+    assert disk.load("job", sha256(b"data")) is None
+    disk.discard("job", sha256(b"data"))
+    attachments.drop.assert_called_once_with("job")
+
+
+@pytest.mark.parametrize("prefix", ["", "_"])
+def test_a_member_takes_its_client_and_disk_under_both_names(tmp_path, prefix):
+    client, disk = KazooClient(), Disk(tmp_path)
+    member = Member(name="node-1", **{f"{prefix}client": client, f"{prefix}disk": disk})
+    assert (member._client, member.name, member._disk) == (client, "node-1", disk)
+
+
+def test_a_member_needs_a_disk():
+    with pytest.raises(TypeError):
+        Member(KazooClient(), "node-1")

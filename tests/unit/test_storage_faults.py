@@ -1,0 +1,44 @@
+"""Unreadable and foreign files do not stop a worker from repairing its copies."""
+
+import errno
+import os
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from app.jobs.files import Damaged, Slice
+from app.mapreduce import uploads
+from app.mapreduce.uploads import Sweeper, UploadDisk
+from app.mapreduce.volume import Volume
+
+
+@pytest.mark.parametrize(("number", "expected"), [(errno.EIO, Damaged), (errno.EMFILE, OSError)])
+def test_only_an_io_error_marks_an_intermediate_file_as_damaged(monkeypatch, number, expected):
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "open", Mock(side_effect=OSError(number, "injected")))
+        with pytest.raises(expected):
+            Slice(size=1, crc32=0, file=Path("result")).read()
+
+
+@pytest.fixture
+def sweeper(tmp_path, monkeypatch):
+    """A sweeper for whom every job is over, on a disk with one upload."""
+    disk = UploadDisk(tmp_path / "own", Volume(tmp_path / "shared"))
+    disk.blob("job", "0" * 64).write_bytes(b"upload")
+    monkeypatch.setattr(uploads, "is_used", lambda *_: True)
+    return Sweeper(Mock(), disk)
+
+
+def test_the_sweep_leaves_a_foreign_file_and_goes_on(sweeper, tmp_path):
+    foreign = tmp_path / "own/uploads/a note.txt"
+    foreign.write_text("not an upload")
+    os.utime(foreign, (0, 0))
+    sweeper._sweep()
+    assert list(foreign.parent.iterdir()) == [foreign]
+
+
+def test_a_full_sweep_that_is_due_runs_although_other_jobs_have_just_ended(sweeper):
+    sweeper._ended.add("another")
+    sweeper._sweep()
+    assert sweeper._disk.kept() == set()
