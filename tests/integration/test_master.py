@@ -53,8 +53,9 @@ def test_an_upload_asked_for_again_is_in_doubt_when_its_record_cannot_be_read(pl
     record = place.client().create_async(paths.job(JOB_ID), MANIFEST.to_bytes(), makepath=True)
     zk.wait(record, zk.Deadline(20))
     # The transaction is committed, and with its answer the last one has come.
-    decides = SimpleNamespace(submit=lambda job_id, payload: link.cut())
+    decides = SimpleNamespace(submit=lambda job_id, payload: link.cut(), commit=Mock())
     master = _master(place.client(link), decides, tmp_path)
+    master._disk.blob(JOB_ID, MANIFEST.sha256).write_bytes(PICTURE)
 
     with pytest.raises(InDoubt, match=f"{JOB_ID} is stored") as ending:
         master.submit(JOB_ID, MANIFEST.job, MANIFEST.name, SPOOL)
@@ -216,7 +217,7 @@ def test_a_new_master_tells_of_jobs_when_it_knows_the_open_ones_too(place, tmp_p
 def test_a_job_that_waits_for_its_upload_ends_when_somebody_deletes_its_record(place, tmp_path):
     client, progress = place.client(), Progress(JOB_ID, MANIFEST)
     zk.wait(client.create_async(paths.job(JOB_ID), MANIFEST.to_bytes(), makepath=True), zk.Deadline(20))
-    _master(place.client(), SimpleNamespace(), tmp_path)._run(progress)
+    _master(place.client(), SimpleNamespace(commit=Mock()), tmp_path)._run(progress)
     eventually(lambda: "missing" in (progress.waits or ""))
 
     zk.delete_all(client, [paths.job(JOB_ID)], zk.Deadline(20))
