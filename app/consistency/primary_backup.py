@@ -71,6 +71,7 @@ _NO_BACKUP = "no backup is ready, so two copies can't be promised: nothing was w
 _NOT_KEPT = "a transaction can't be kept, so it isn't acknowledged"
 # The store will never take a decision there: an access list forbids it, or the record is ephemeral.
 _FOR_GOOD = (NoAuthError, NoChildrenForEphemeralsError)
+_FETCH_ERRORS: tuple[type[Exception], ...] = (Malformed, OSError, *zk.NO_REPLY)
 
 BackupStep = Literal["drop", "leave", "copy", "copy and acknowledge", "refuse"]
 # Told (what has just happened, transaction's id); must return quickly.
@@ -449,7 +450,7 @@ class Primary:
                     return True
                 step = backup_step(read_outcome(self._client, job_id, deadline), found[0], blanked=False)
                 return step == "drop" or (step == "copy" and self._keep(job_id, found[0]))
-        except (Malformed, OSError, *zk.NO_REPLY) as error:
+        except _FETCH_ERRORS as error:
             log.info("%s is still missing: %r", job_id, error)
             return False
 

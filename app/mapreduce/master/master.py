@@ -43,6 +43,7 @@ _LINE_S = 30.0  # a job that isn't done by then makes room for the next all the 
 # An upload waits for so long to be cut before it is answered, and then for a mere look at its beginning; else
 # that is its job's first step.
 _PATIENCE_S = 0.5
+_RESTORE_ERRORS: tuple[type[Exception], ...] = (Damaged, OSError, *zk.NO_REPLY)
 
 
 class TooFewNodes(Refused):
@@ -156,7 +157,7 @@ class Master:
                 tpool.execute(self._disk.restore, spool, job_id, manifest)
             if is_used(self.client, job_id, zk.Deadline(zk.STEP_S)):  # its clean-up may have run already
                 tpool.execute(self._shared.upload(job_id, manifest.sha256).unlink, missing_ok=True)
-        except (Damaged, OSError, *zk.NO_REPLY) as error:  # the response depends on the record alone
+        except _RESTORE_ERRORS as error:  # the response depends on the record alone
             log.warning("%s was sent again, but its copies were not repaired: %r", job_id, error)
 
     def _prepare(self, job_id: str, manifest: Manifest, spool: Spool) -> NewJob:
