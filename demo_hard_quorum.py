@@ -34,10 +34,12 @@ def quorum_write(payload_data: bytes | str, object_id: str, *, client: Any = Non
     """Store at W of N replicas. ``client``: a kazoo client, or a list of N; by default, one to ZK_HOSTS.
 
     Returns True, or raises Refused (provably not stored) or InDoubt; never False.
+    Raises TypeError, before anything is created, if the payload is neither bytes nor text.
     """
+    payload = by_hand.payload_bytes(payload_data)
     with by_hand.register(object_id, client, quorum.Quorum(N, W, R)) as replicated:
         replicated.create()  # the first write makes the object; a read never does
-        replicated.write(payload_data.encode() if isinstance(payload_data, str) else payload_data)
+        replicated.write(payload)
     return True
 
 

@@ -36,8 +36,9 @@ def master_synchronous_write(
     """Store a payload on two disks, then answer. ``client``: the primary to ask, or a kazoo client.
 
     Raises Refused (not stored), or InDoubt: ask again with the same ``request_id``.
+    Raises TypeError, before anything is created, if the payload is neither bytes nor text.
     """
-    payload = payload_data.encode() if isinstance(payload_data, str) else payload_data
+    payload = by_hand.payload_bytes(payload_data)
     job_id = job_id_for(request_id or str(uuid.uuid4()))
     with by_hand.primary(client) as primary:
         primary.submit(job_id, payload)

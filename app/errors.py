@@ -30,6 +30,10 @@ class Unreachable(LessonError):
     """ZooKeeper did not reply in time, or its name is unknown. Nothing was requested."""
 
 
+class ServerPolicyError(Unreachable):
+    """The server's configuration rejects a request: it requires SASL, or it enforces a quota that is full."""
+
+
 class Malformed(LessonError):
     """The bytes in a znode don't fit their schema. Nothing was taken from them."""
 

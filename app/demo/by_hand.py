@@ -2,18 +2,21 @@
 
 Between two calls nothing of ours runs there, so a session would expire. Therefore each call opens what it
 needs, and ends it: a session, and where nobody takes part yet, the participants. What they stored stays.
+Calls that bring their own participants take turns, by a lock in ZooKeeper, because the participants of one
+call would disappear in the middle of another.
 """
 
 import os
 import tempfile
+import threading
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from eventlet import tpool
+from eventlet import hubs, tpool
 from kazoo.client import KazooClient
-from kazoo.handlers.eventlet import SequentialEventletHandler
+from kazoo.exceptions import NodeExistsError
 
 from app.cluster.election import prepare
 from app.cluster.member import Member
@@ -28,52 +31,98 @@ from app.errors import Refused
 from app.settings import Settings
 from app.system import IS_POSIX
 from app.zookeeper import client as zk, paths
+from app.zookeeper.borrowing import hosts_of, security_options_of
+from app.zookeeper.lock import acquire_for_session
 
 _SESSION_S = 10.0
 _READY_S = 20.0  # an election takes a tenth of a second, and a few seconds after a call that was killed
+_TURN_S = 90.0  # longer than the steps of any one call, each of which has its own timeout
 _BY_HAND = b"by hand"
+
+_this_thread = threading.local()
+
+
+def payload_bytes(payload: object) -> bytes:
+    """Return a payload as bytes. Text is encoded as UTF-8.
+
+    Raises:
+        TypeError: The payload is neither text nor bytes.
+    """
+    if isinstance(payload, str):
+        return payload.encode()
+    if isinstance(payload, bytes | bytearray | memoryview):
+        return bytes(payload)
+    problem = f"a payload must be bytes or str, not {type(payload).__name__}"
+    raise TypeError(f"{problem}: serialize it first, for example with json.dumps()")
 
 
 @contextmanager
 def session(given: Any = None) -> Iterator[Any]:
-    """A client for one call, with all roots there: to the servers of ``given``, or to those of ``ZK_HOSTS``.
+    """Yield a client for one call, after creating the root znodes that are missing.
 
-    kazoo's usual clients live in threads and ours in green ones: so such a client lends its address alone.
-    One of ours is taken as it is. Raises Unreachable.
+    Args:
+        given: None connects to ``ZK_HOSTS``. A client from ``zk.connect`` is yielded unchanged. Any other
+            kazoo client belongs to the caller's threads, so a new session is opened with its servers, chroot,
+            logins, default access list and TLS settings.
+
+    Raises:
+        Unreachable: No server answered, or the server requires SASL or enforces a quota that is full.
     """
-    threaded = isinstance(given, KazooClient) and not isinstance(given.handler, SequentialEventletHandler)
-    if given is not None and not threaded:
+    if given is not None and not _is_callers_client(given):
         yield given
         return
+    _leave_inherited_hub()
     if given is None:
-        hosts, chroot = Settings.from_environment(os.environ).zk_hosts, ""
+        hosts, chroot, options = Settings.from_environment(os.environ).zk_hosts, "", {}
     else:
-        hosts, chroot = ",".join(f"{host}:{port}" for host, port in given.hosts), given.chroot
-    with zk.session(hosts, chroot=chroot, session_timeout_s=_SESSION_S) as client:
+        hosts, chroot, options = hosts_of(given), given.chroot, security_options_of(given)
+    with zk.session(hosts, session_timeout_s=_SESSION_S, **options) as client:
+        if chroot:  # a client inside a chroot cannot create the znodes above it
+            zk.ensure(client, (chroot,), zk.Deadline(zk.CONNECT_DEADLINE_S))
+            client.chroot = chroot
         prepare(client, zk.Deadline(zk.CONNECT_DEADLINE_S))
         yield client
 
 
 @contextmanager
 def register(object_id: str, client: Any, quorum: Quorum) -> Iterator[Register]:
-    """The object's register. ``client``: as :func:`session`, or a list of N, one for each replica.
+    """Yield an object's register. If no replica has a host, this call hosts all of them until it ends.
 
-    Where no replica has a host, as in an empty ZooKeeper, this call hosts them all until it ends.
+    Args:
+        object_id: The object's name.
+        client: As for :func:`session`, or a list of N clients, one for each replica. A replica whose client
+            is disconnected is unavailable.
+        quorum: N, W and R.
     """
-    if isinstance(client, list):
-        with closing(Register(Replicas(object_id, client), quorum)) as found:
-            yield found
+    with ExitStack() as stack:
+        clients = client if isinstance(client, list) else [client] * quorum.n
+        options: dict[str, Any] = {"timeout_s": _READY_S}  # a person waits longer than a demo's client
+        if isinstance(client, list):
+            lenders = [each for each in clients if _is_callers_client(each) and each.connected]
+            if lenders:
+                _host_replicas(stack.enter_context(session(lenders[0])), quorum.n)
+            else:
+                options = {}
+        elif (own := stack.enter_context(session(client))) is not client:
+            _host_replicas(own, quorum.n)
+            clients = [own] * quorum.n
+        yield stack.enter_context(closing(Register(Replicas(object_id, clients), quorum, **options)))
+
+
+def _host_replicas(client: KazooClient, count: int) -> None:
+    """Host all replicas until the client's session ends, unless workers or the caller host any of them."""
+    host_paths = [paths.listed(paths.HOSTS, name) for name in _names(client, paths.HOSTS)]
+    if any(host and host[0] != _BY_HAND for host in zk.get_all(client, host_paths, zk.Deadline(_READY_S))):
         return
-    with session(client) as own:
-        if own is not client and not _names(own, paths.HOSTS):
-            hosting = own.transaction()
-            for index in range(1, quorum.n + 1):
-                hosting.create(paths.host(index), _BY_HAND, ephemeral=True)
-            with suppress(zk.TransactionFailed):  # somebody hosts them by now
-                zk.commit(hosting, zk.Deadline(zk.STEP_S))
-        replicas = Replicas(object_id, [own] * quorum.n)
-        with closing(Register(replicas, quorum, timeout_s=_READY_S)) as found:  # a person waits, too
-            yield found
+    acquire_for_session(client, "quorum", _TURN_S)
+    hosting = client.transaction()
+    for index in range(1, count + 1):
+        hosting.create(paths.host(index), _BY_HAND, ephemeral=True)
+    try:
+        zk.commit(hosting, zk.Deadline(_READY_S))
+    except zk.TransactionFailed as rejected:
+        if not isinstance(rejected.cause, NodeExistsError):  # if it exists, a worker has become a host
+            raise Refused(f"the replicas could not be hosted: {rejected.cause!r}") from rejected
 
 
 @contextmanager
@@ -87,7 +136,10 @@ def primary(client: Any) -> Iterator[Primary | RemotePrimary]:
         return
     with ExitStack() as stack:
         stack.enter_context(_disks_at_once())
-        sessions = [stack.enter_context(session(client)) for _ in range(2)]
+        sessions = [stack.enter_context(session(client))]  # it holds the lock, so it must end last
+        if sessions[0] is not client:
+            acquire_for_session(sessions[0], "primary", _TURN_S)
+        sessions.append(stack.enter_context(session(client)))
         if others := _names(sessions[0], paths.ELECTION):
             leads = others[0].partition("~")[0]
             raise Refused(f"{leads} is at work here: upload to its page, or name another ZooKeeper")
@@ -140,6 +192,17 @@ def _disks_at_once() -> Iterator[None]:
         yield
     finally:
         tpool._threads.remove(here)  # noqa: SLF001
+
+
+def _is_callers_client(client: object) -> bool:
+    return isinstance(client, KazooClient) and not zk.is_own_client(client)
+
+
+def _leave_inherited_hub() -> None:
+    """Give a forked process its own event loop, because the inherited one shares the parent's epoll."""
+    if getattr(_this_thread, "pid", os.getpid()) != os.getpid():
+        hubs.use_hub(type(hubs.get_hub()))
+    _this_thread.pid = os.getpid()
 
 
 def _names(client: Any, root: str) -> list[str]:

@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError, NoNodeError, NotEmptyError
 
 from app.demo.waiting import PATIENCE_S
-from app.errors import Unreachable
+from app.errors import ServerPolicyError, Unreachable
 from app.zookeeper import client as zk, paths
 from app.zookeeper.connection import Silence
 
@@ -74,6 +74,8 @@ class Run:
             remove(self._client, self.chroot, zk.Deadline(within_s))
         except zk.NO_REPLY as error:
             log.warning("%s is left for the next run to sweep: %r", self.chroot, error)
+        except ServerPolicyError as error:  # the run itself reports it
+            log.info("%s could not be removed: %s", self.chroot, error)
 
     @property
     def silent_s(self) -> float:
@@ -85,7 +87,7 @@ class Run:
             eventlet.sleep(zk.jittered(_HEARTBEAT_S))
             try:
                 self._hold()
-            except zk.NO_REPLY as error:
+            except (*zk.NO_REPLY, ServerPolicyError) as error:
                 log.info("%s: %r", self.chroot, error)
             except NoNodeError:
                 # Another run has swept it: it had been away for more than a minute.

@@ -27,7 +27,7 @@ from app.demo.recording import NOT_A_RESULT
 from app.demo.stage import LOST_AFTER_S, CannotGoOn, Group, Stage, first_line
 from app.demo.story import INTERRUPTED, UNREACHABLE, USAGE, Interrupted, Story, conclude, heard_or_not, whole
 from app.demo.waiting import PATIENCE_S
-from app.errors import BadSettingError, Unreachable, Unreadable
+from app.errors import BadSettingError, ServerPolicyError, Unreachable, Unreadable
 from app.place import command, in_a_pod
 from app.settings import Settings, begin_log
 from app.system import IN_WSL, IS_POSIX, begin_again, no_verdict, python_path
@@ -39,6 +39,8 @@ _TOP = Path(__file__).resolve().parents[2]  # where app and lab are found
 _TICK_S = 0.05
 # For removing a run's root, for a user who has pressed Ctrl-C twice; the third one ends it at once.
 _HURRY_S = 10.0
+# The simulation's workload for each of the course's demos, also for a copy that does not name it.
+_DEFAULT_WORLDS = {"easy": "eventual", "medium": "pair", "hard": "quorum"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +60,14 @@ class Demo(Generic[Group]):
     world: str = ""  # of the simulation, where the same protocol has hundreds of runs
     # How many take part, and how many of them must be left to go on.
     pods: Callable[[Options], tuple[int, int]] = lambda options: (5, 2)
+
+    def __post_init__(self) -> None:
+        # The eleventh positional argument may be either ``world`` or ``pods``; its type shows which.
+        eleventh: object = self.world
+        if callable(eleventh):
+            object.__setattr__(self, "pods", eleventh)
+        if callable(eleventh) or not eleventh:
+            object.__setattr__(self, "world", _DEFAULT_WORLDS.get(self.name, ""))
 
     def options(self, argv: Sequence[str] | None) -> Options:
         """What ``argv`` asks for. Bad usage ends the process with one line and status 2."""
@@ -143,13 +153,22 @@ def _run(demo: Demo[Any], options: Options, settings: Settings, sink: TextIO | N
             if signals and not runs.ending:
                 runs.ending = True
                 thread.kill(Interrupted())
-            elif runs.silent_s > LOST_AFTER_S and not runs.ending:
+            elif not runs.ending and (error := _fatal_error(runs)) is not None:
                 runs.ending = True
-                thread.kill(CannotGoOn(f"ZooKeeper was lost and did not come back within {LOST_AFTER_S:g} s"))
+                thread.kill(error)
         return int(thread.wait())
     finally:
         for number, handler in before.items():
             signal.signal(number, handler)
+
+
+def _fatal_error(runs: "DemoRun | LivePublication") -> CannotGoOn | None:
+    """Return the reason why a run cannot continue, which its own thread may be too busy to notice."""
+    if isinstance(runs, DemoRun) and runs.policy_errors:
+        return CannotGoOn(str(runs.policy_errors[0]))  # no act catches this type to try again
+    if runs.silent_s > LOST_AFTER_S:
+        return CannotGoOn(f"ZooKeeper was lost and did not come back within {LOST_AFTER_S:g} s")
+    return None
 
 
 @dataclass
@@ -164,6 +183,7 @@ class DemoRun:
     _run: Run | None = None
     _stage: Stage | None = None
     _verdicts: dict[str, Verdict] = field(default_factory=dict)
+    policy_errors: list[ServerPolicyError] = field(default_factory=list)  # the first one ends the run
     ending = False  # True: only cleaning up is left
 
     @property
@@ -180,7 +200,7 @@ class DemoRun:
     def run(self) -> int:
         """Until the end; the exit status."""
         try:
-            with ExitStack() as closing:
+            with zk.on_policy_error(self.policy_errors.append), ExitStack() as closing:
                 try:
                     self._perform(closing)
                 finally:
@@ -188,6 +208,12 @@ class DemoRun:
         except Interrupted:
             self._story.say("interrupted: everything that this run created is removed")
             return INTERRUPTED
+        except ServerPolicyError as error:
+            return self._report_rejection(error)
+        except zk.TransactionFailed:
+            if not self.policy_errors:
+                raise
+            return self._report_rejection(self.policy_errors[0])
         except CannotGoOn as error:
             return self._conclude(Verdict("in doubt", str(error)))
         except (BadSettingError, Unreachable, Unreadable) as error:
@@ -199,6 +225,10 @@ class DemoRun:
         except NOT_A_RESULT as error:
             return self._conclude(Verdict("in doubt", f"the run could not go on: {first_line(error)}"))
         return self._conclude(self._verdicts[self._options.shows[-1]], self._stage)
+
+    def _report_rejection(self, error: ServerPolicyError) -> int:
+        print(f"{self._demo.program}: {error}", file=sys.stderr)  # noqa: T201 (there is no verdict)
+        return UNREACHABLE
 
     def _perform(self, closing: ExitStack) -> None:
         options, hosts = self._options, self._settings.zk_hosts
@@ -235,6 +265,8 @@ class DemoRun:
 
     def _conclude(self, verdict: Verdict, stage: Stage | None = None) -> int:
         """Without a stage the run has broken off: then nothing but the verdict is reported."""
+        if self.policy_errors and verdict.outcome == "in doubt":
+            return self._report_rejection(self.policy_errors[0])
         options = self._options
         judged = stage.history(options.shows[-1]) if stage else History()
         names = [*(one.name for one in stage.participants), *stage.watched] if stage else []

@@ -166,3 +166,6 @@ def log_uniform(between: tuple[float, float], choose: random.Random) -> float:
 
 def _some(of: Sequence[T], choose: random.Random) -> tuple[T, ...]:
     return tuple(one for one in of if choose.random() < 0.5) or (choose.choice(of),)
+
+
+Plan = NemesisPlan  # both names are public

@@ -5,7 +5,6 @@ Every fault to a participant is recorded here. Its body carries it out: one in t
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal
 
@@ -17,18 +16,39 @@ from app.demo.pods import GuestPod
 State = Literal["up", "cut", "slow", "crashed", "gone"]
 
 
-@dataclass(eq=False)
 class Participant:
-    """One participant: a name for the screen, the history and the znodes, and a body."""
+    """One participant: a name for the screen, the history and the znodes, and a body.
 
-    name: str
-    body: Actor | GuestPod
-    _recorder: Recorder
-    _say: Callable[[str], None]
-    state: State = "up"
-    _before: State = "up"  # it was gone
+    Args:
+        name: The participant's name.
+        body: What carries out its faults: an actor in this process, or a pod.
+        _recorder: Records its faults in the history. By keyword it may also be given as ``recorder``.
+        _say: Prints a line when its pod is lost or returns. By default nothing is printed.
+        state: Its initial state.
+        _before: The state that it resumes when it returns after being gone.
+    """
 
-    def __post_init__(self) -> None:
+    def __init__(
+        self,
+        name: str,
+        body: Actor | GuestPod,
+        _recorder: Recorder | None = None,
+        _say: Callable[[str], None] = lambda line: None,
+        state: State = "up",
+        _before: State = "up",
+        *,
+        recorder: Recorder | None = None,
+    ) -> None:
+        if recorder is None:
+            recorder = _recorder
+        if recorder is None:
+            raise TypeError("Participant() needs a recorder")
+        self.name = name
+        self.body = body
+        self._recorder = recorder
+        self._say = _say
+        self.state: State = state
+        self._before: State = _before
         if isinstance(self.body, GuestPod):
             self.body.on_lost, self.body.on_return = self.lost, self.returned
 

@@ -1,36 +1,108 @@
 """The scenes of questions.toml. ``python -m app.demo.questions > predictions.html`` is the sheet to print."""
 
+import codecs
 import sys
 import tomllib
 from html import escape
 from pathlib import Path
+from string import ascii_uppercase
 from typing import Any
 
 _OURS = Path(__file__).with_suffix(".toml")
-_NEEDED = {"ask", "answers", "why"}
+LETTERS = ascii_uppercase
+_MOST_ANSWERS_IN_A_STEP = 4  # the web UI and the phones have the buttons A to D
+_QUESTION_KEYS = ("answers", "ask", "why")
+_STEP_KEYS = ("clicks", "do", "panel", "see", "title")
 
 
-def _read(file: Path) -> dict[str, dict[str, Any]]:
-    """Ends the process with one line where that is no such file."""
+def read_questions(file: Path) -> dict[str, dict[str, Any]]:
+    """Return the questions in a file by name, with any number that stands for a text converted to text.
+
+    Raises:
+        SystemExit: The file is unreadable or invalid. The message is one line that names the question.
+    """
     try:
-        scenes = tomllib.loads(file.read_text(encoding="utf-8"))
-        for name, scene in scenes.items():
-            if lacking := _NEEDED - set(scene):
-                raise ValueError(f"[{name}] has no {min(lacking)}")
-            if sum(len(answer) == 1 for answer in scene["answers"]) != 1:
-                raise ValueError(f"[{name}] needs one answer without a reason: the right one")
-    except (OSError, ValueError, TypeError) as error:
+        tables = tomllib.loads(_decode(file.read_bytes()), parse_float=str)
+        return {name: _check_question(f"[{name}]", table) for name, table in tables.items()}
+    except (OSError, ValueError) as error:
         raise SystemExit(f"{file}: {error}") from None
-    return scenes
+
+
+def _decode(data: bytes) -> str:
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        return data.decode("utf-16" if is_utf16 else "utf-8-sig")
+    except UnicodeDecodeError:
+        raise ValueError("the file's encoding is not recognized: save it as UTF-8") from None
+
+
+def _check_question(name: str, table: object) -> dict[str, Any]:
+    if not isinstance(table, dict):
+        raise ValueError(f"{name} is not a question: begin each question with its name in single brackets")
+    is_step = "do" in table or "clicks" in table
+    for key in _QUESTION_KEYS + (_STEP_KEYS if is_step else ()):
+        if key not in table:
+            raise ValueError(f"{name} has no {key}")
+    question: dict[str, Any] = {}
+    for key, value in table.items():
+        if key not in _QUESTION_KEYS + _STEP_KEYS:
+            known = ", ".join(_QUESTION_KEYS + _STEP_KEYS)
+            raise ValueError(f"{name} has the unknown key {key!r}: the keys are {known}")
+        if key == "answers":
+            question[key] = _check_answers(name, value, _MOST_ANSWERS_IN_A_STEP if is_step else len(LETTERS))
+        elif key in ("do", "clicks"):
+            question[key] = _check_texts(f"{name} {key}", value)
+        else:
+            question[key] = _check_text(f"{name} {key}", value)
+    if is_step and len(question["do"]) != len(question["clicks"]):
+        raise ValueError(f"{name} needs one entry in clicks for each button in do")
+    return question
+
+
+def _check_answers(name: str, value: object, most: int) -> list[list[str]]:
+    if not isinstance(value, list) or not all(
+        isinstance(item, list) and len(item) in (1, 2) for item in value
+    ):
+        raise ValueError(f'{name} needs answers in the form [["right answer"], ["wrong answer", "reason"]]')
+    if len(value) > most:
+        raise ValueError(f"{name} has {len(value)} answers, but only {most} can be shown: remove the others")
+    answers = [_check_texts(f"{name} answer {LETTERS[index]}", item) for index, item in enumerate(value)]
+    if sum(len(answer) == 1 for answer in answers) != 1:
+        raise ValueError(f"{name} needs one answer without a reason: the right one")
+    return answers
+
+
+def _check_texts(place: str, value: object) -> list[str]:
+    if not isinstance(value, list) or not value:
+        raise ValueError(f'{place} must be a list of texts, such as ["first", "second"]')
+    return [_check_text(place, item) for item in value]
+
+
+def _check_text(place: str, value: object) -> str:
+    if isinstance(value, bool) or not isinstance(value, str | int):
+        raise ValueError(f"{place} must be text: put it in quotation marks")
+    return str(value)
 
 
 # Ours, then those of another week, which stand where Python finds its demo.
 _FILES = [_OURS, *filter(Path.is_file, (Path(folder, _OURS.name) for folder in dict.fromkeys(sys.path)))]
-SCENES = {name: scene for file in _FILES for name, scene in _read(file).items()}
+SCENES = {name: scene for file in _FILES for name, scene in read_questions(file).items()}
 # The page's steps.
 LESSON = [scene for scene in SCENES.values() if "do" in scene]
-LETTERS = "ABCD"
 STYLE = "body{font:12pt sans-serif}li{break-inside:avoid}hr{margin:2.2em 0 1em}"
+
+
+def question_for(key: str, act_title: str, act_function: str) -> dict[str, Any] | None:
+    """Return the question that an act asks, or None if there is no question with this key.
+
+    The key "three lost" has two meanings. In copies of release 11.0's quorum demo, it belongs to the act in
+    which too few hosts are alive before the write begins. That act is recognized by its title or by its
+    function's name, so that either may have been changed.
+    """
+    is_too_few = act_title == "fewer than W hosts live" or act_function == "too_few"
+    if key == "three lost" and is_too_few and SCENES[key] == read_questions(_OURS)[key]:
+        return SCENES["too few"]
+    return SCENES.get(key)
 
 
 def reasons(scene: dict[str, Any]) -> list[str]:

@@ -8,6 +8,7 @@ a reply, each one line of JSON, through the Unix socket that LAB_CONTROL names.
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from types import ModuleType
 from typing import Any, Self
 
 import eventlet
@@ -40,16 +41,24 @@ def _order(verb: str) -> Callable[["Servers", int], None]:
 
 
 class Servers:
-    """The servers of the laboratory. While one waits for an answer, other green threads go on."""
+    """The servers of the laboratory. While one waits for an answer, other green threads go on.
 
-    def __init__(self, path: str) -> None:
+    Args:
+        path: The Unix socket on which the lab accepts commands.
+        socket_module: The module whose sockets are used. Those of the standard library block green threads.
+    """
+
+    def __init__(self, path: str, *, socket_module: ModuleType = socket) -> None:
         self.path = path
+        self._socket_module = socket_module
 
     @classmethod
-    def from_environment(cls, environ: Mapping[str, str]) -> Self | None:
+    def from_environment(
+        cls, environ: Mapping[str, str], *, socket_module: ModuleType = socket
+    ) -> Self | None:
         """The servers that LAB_CONTROL names; None where there is no laboratory, so no server to harm."""
         path = environ.get("LAB_CONTROL")
-        return cls(path) if path else None
+        return cls(path, socket_module=socket_module) if path else None
 
     def status(self) -> list[ServerStatus]:
         try:
@@ -95,8 +104,10 @@ class Servers:
         late = TimeoutError(f"no answer within {deadline_s:g} s")
         with (
             eventlet.Timeout(deadline_s, late),
-            socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection,
+            self._socket_module.socket(socket.AF_UNIX, socket.SOCK_STREAM) as connection,
         ):
+            if self._socket_module is not socket:  # eventlet's timeout cannot interrupt a blocking call
+                connection.settimeout(deadline_s)
             connection.connect(self.path)
             connection.sendall(line)
             return bytes(connection.makefile("rb").readline())

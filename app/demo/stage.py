@@ -188,6 +188,7 @@ class Stage(Waiting, Records):
         Whom the act has brought leaves with it: one that it has left crashed would use up a load's faults.
         """
         before = list(self.participants)
+        self.story.act_function = getattr(act, "__name__", "")
         for take in range(1, _TAKES + 1):
             self._require_enough()
             try:

@@ -25,7 +25,7 @@ from app.checker.history import History
 from app.checker.judges import harms
 from app.checker.verdict import Verdict
 from app.demo.options import Options
-from app.demo.questions import LETTERS, SCENES, reasons
+from app.demo.questions import LETTERS, question_for, reasons
 from app.errors import BadSettingError
 from app.place import command, is_clone, python
 from app.system import forget_typed_ahead
@@ -64,6 +64,7 @@ class Story:
             file=out, width=self._width, highlight=False, no_color=not color, force_terminal=color
         )
         self._acts = 0
+        self.act_function = ""  # the name of the function that performs the current act
 
     def begin(self) -> None:
         """The first line, where one is needed."""
@@ -77,7 +78,7 @@ class Story:
         self._print("")
         self._fitted(f"Act {self._acts}: {title}", "bold")
         if scene is not None and self._step:
-            if (asked := SCENES.get(scene)) is None:
+            if (asked := question_for(scene, title, self.act_function)) is None:
                 raise BadSettingError(f"questions.toml has no [{scene}]")
             self.say(f"Predict: {asked['ask']}", "bold cyan")
             for letter, (answer, *_) in zip(LETTERS, asked["answers"], strict=False):

@@ -20,7 +20,7 @@ from kazoo.exceptions import NoNodeError
 from kazoo.handlers.eventlet import TimeoutError as HandlerTimeout
 from kazoo.retry import KazooRetry
 
-from app.errors import Refused, Unreachable, Unreadable
+from app.errors import Refused, ServerPolicyError, Unreachable, Unreadable
 from app.place import zookeeper_remedy
 from app.settings import split
 from app.zookeeper.connection import Handler, addresses
@@ -40,6 +40,19 @@ NO_REPLY: tuple[type[Exception], ...] = (
 
 # What a rolled-back transaction answers for the operations that were not the cause.
 _CONSEQUENCES = (exceptions.RolledBackError, exceptions.RuntimeInconsistency)
+
+# Answers that only the server's configuration or our own can change, so that trying again is pointless.
+_POLICY_MESSAGES: dict[type[Exception], str] = {
+    exceptions.SessionClosedRequireSaslError: (
+        "ZooKeeper requires SASL authentication, and this session has none: "
+        "set ZK_HOSTS to a server that does not require SASL"
+    ),
+    exceptions.QuotaExceededError: (
+        "ZooKeeper rejected a write because a quota is full: "
+        "ask its administrator to raise the quota, or set ZK_HOSTS to another server"
+    ),
+}
+_policy_listeners: list[Callable[[ServerPolicyError], None]] = []
 
 # A server drops the connection of who sends it a packet over jute.maxbuffer (1 MiB less one byte), which
 # looks like a lost connection. So sizes are checked before sending; 32 KiB are left for paths, the
@@ -83,11 +96,17 @@ class TransactionFailed(Exception):
 
 
 def connect(
-    hosts: str, *, chroot: str = "", session_timeout_s: float, deadline_s: float = CONNECT_DEADLINE_S
+    hosts: str,
+    *,
+    chroot: str = "",
+    session_timeout_s: float,
+    deadline_s: float = CONNECT_DEADLINE_S,
+    **security_options: Any,
 ) -> Any:
     """A connected kazoo client on the eventlet handler, with a session of ``session_timeout_s`` seconds.
 
     kazoo's default threading handler drops sessions under eventlet, so clients are made only here.
+    ``security_options`` are KazooClient's arguments for logins, the default access list, TLS and SASL.
 
     Raises:
         Unreachable: no reply within ``deadline_s`` seconds, or no host's name is known.
@@ -102,6 +121,7 @@ def connect(
         connection_retry=KazooRetry(
             max_tries=-1, delay=0.05, max_delay=_RECONNECT_DELAY_S, sleep_func=handler.sleep_func
         ),
+        **security_options,
     )
     try:
         client.start_async()
@@ -110,9 +130,16 @@ def connect(
         if not client.connected:  # also when the waiting thread is killed
             disconnect(client)
     if not client.connected:
-        message = f"ZooKeeper at {hosts} did not answer within {deadline_s:g} s: {zookeeper_remedy()}"
-        raise Unreachable(message)
+        remedy = zookeeper_remedy()
+        if security_options.get("use_ssl"):
+            remedy = "check that this is its TLS port, and that both sides trust each other's certificates"
+        raise Unreachable(f"ZooKeeper at {hosts} did not answer within {deadline_s:g} s: {remedy}")
     return client
+
+
+def is_own_client(client: KazooClient) -> bool:
+    """Return whether the client is one of this project's, real or simulated, rather than a caller's."""
+    return isinstance(client.handler, Handler) or around().is_simulated
 
 
 def disconnect(client: KazooClient) -> None:
@@ -158,12 +185,34 @@ def _check_names(hosts: str, deadline: Deadline) -> None:
 def wait(result: Any, deadline: Deadline) -> Any:
     """The value of kazoo's asynchronous ``result``; its own errors, or one of NO_REPLY at the deadline.
 
-    Raises Unreadable where an access list keeps us out.
+    Raises Unreadable where an access list keeps us out, and ServerPolicyError for SASL or a quota.
     """
     try:
         return result.get(timeout=deadline.left_s)
     except exceptions.NoAuthError as error:
         raise Unreadable("an access list keeps us out: set the ZK_AUTH with which it was made") from error
+    except (exceptions.SessionClosedRequireSaslError, exceptions.QuotaExceededError) as error:
+        raise _report_policy_error(error) from error
+
+
+@contextmanager
+def on_policy_error(listener: Callable[[ServerPolicyError], None]) -> Iterator[None]:
+    """Call ``listener`` whenever a server's policy rejects a request of this process, until the block ends.
+
+    Background threads retry after errors, so the program's main thread would otherwise see only a timeout.
+    """
+    _policy_listeners.append(listener)
+    try:
+        yield
+    finally:
+        _policy_listeners.remove(listener)
+
+
+def _report_policy_error(cause: Exception) -> ServerPolicyError:
+    error = ServerPolicyError(_POLICY_MESSAGES[type(cause)])
+    for listener in _policy_listeners:
+        listener(error)
+    return error
 
 
 def commit(transaction: Any, deadline: Deadline) -> list[Any]:
@@ -177,6 +226,8 @@ def committed(results: list[Any]) -> list[Any]:
     if failed:
         causes = [index for index in failed if not isinstance(results[index], _CONSEQUENCES)]
         index = (causes or failed)[0]
+        if type(results[index]) in _POLICY_MESSAGES:
+            _report_policy_error(results[index])
         raise TransactionFailed(index, results[index])
     return results
 
@@ -276,7 +327,12 @@ def insist(client: KazooClient, action: Callable[[], Result], deadline: Deadline
 
 
 def check_size(payload: bytes, what: str) -> None:
-    """Raise Refused if ``payload`` doesn't fit into a znode; nothing has been sent then."""
+    """Raise Refused if ``payload`` doesn't fit into a znode; nothing has been sent then.
+
+    Raises TypeError if ``payload`` is not bytes.
+    """
+    if not isinstance(payload, (bytes, bytearray, memoryview)):
+        raise TypeError(f"{what} must be bytes, not {type(payload).__name__}: serialize it first")
     if len(payload) > MAX_ZNODE_BYTES:
         size = f"{len(payload):,} bytes is over a znode's limit of {MAX_ZNODE_BYTES:,}"
         raise Refused(f"{what} of {size}: nothing was written")

@@ -157,7 +157,11 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
 
     def _read_socket(self, read_timeout: float) -> Any:
         self._asked_at = math.inf
-        return super()._read_socket(read_timeout)
+        result = super()._read_socket(read_timeout)
+        # One TLS record may hold several replies, and polling the socket does not show the decrypted rest.
+        while self.client.use_ssl and result is None and self._socket.pending():
+            result = super()._read_socket(read_timeout)
+        return result
 
     def _send_request(self, read_timeout: float, connect_timeout: float) -> None:
         self._asked_at = min(self._asked_at, time.monotonic())
@@ -206,8 +210,9 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
 
 def client_of(hosts: str, **options: Any) -> Any:
     """A KazooClient, not yet started, that counts its requests as it should; ``options`` are kazoo's."""
-    client = KazooClient(hosts, **access(), **options)
-    client._connection = _Connection(client, client._conn_retry.copy(), logger=client.logger)  # noqa: SLF001
+    client = KazooClient(hosts, **(access() | options))
+    retry, sasl_options = client._conn_retry.copy(), client._connection.sasl_options  # noqa: SLF001
+    client._connection = _Connection(client, retry, logger=client.logger, sasl_options=sasl_options)  # noqa: SLF001
     return client
 
 

@@ -12,6 +12,7 @@ from kazoo.security import READ_ACL_UNSAFE
 
 from app.errors import Unreadable
 from app.zookeeper import client as zk, paths
+from app.zookeeper.borrowing import BorrowedAcl
 
 log = logging.getLogger(__name__)
 
@@ -24,7 +25,7 @@ def own(client: KazooClient, deadline: zk.Deadline) -> None:
 
     ``/`` comes first: who may change a znode may delete its children, whatever their own lists say.
     """
-    if not client.default_acl:
+    if not client.default_acl or isinstance(client.default_acl, BorrowedAcl):
         return
     shown = [*client.default_acl, *READ_ACL_UNSAFE]
     asked = [(path, client.set_acls_async(path, shown)) for path in paths.SERVERS_OWN]

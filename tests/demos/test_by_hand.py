@@ -3,9 +3,12 @@
 import sys
 import tempfile
 import textwrap
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from kazoo.client import KazooClient
+from kazoo.handlers.eventlet import SequentialEventletHandler
+from kazoo.security import ACL, OPEN_ACL_UNSAFE, Id, Permissions
 
 import demo_easy_eventual as easy
 import demo_hard_quorum as hard
@@ -18,6 +21,7 @@ from app.demo import by_hand
 from app.demo.corner import remove
 from app.errors import Refused, TooFewReplicas
 from app.zookeeper import client as zk
+from app.zookeeper.lock import acquire_for_session
 from tests.commands import python, surroundings
 from tests.conftest import Place, eventually, visit, znodes_below
 
@@ -119,6 +123,84 @@ def test_a_pushed_update_reaches_the_watch_and_nonsense_changes_nothing(plain, c
     plain.set("/config/mapreduce_params", easy.SMUGGLED)
     eventually(lambda: "the last good configuration is kept" in caplog.text)
     assert easy.global_app_config == {"chunk_size": 2048}
+
+
+def test_quorum_calls_from_several_threads_all_succeed(plain):
+    def write_and_read(number):
+        hard.quorum_write(f"value {number}", f"object-{number}", client=plain)
+        return hard.quorum_read(f"object-{number}", client=plain)
+
+    with ThreadPoolExecutor(4) as pool:
+        assert list(pool.map(write_and_read, range(6))) == [b"value %d" % number for number in range(6)]
+
+
+def test_synchronous_writes_from_several_threads_all_succeed(plain):
+    with ThreadPoolExecutor(3) as pool:
+        results = list(pool.map(lambda text: medium.master_synchronous_write(text, client=plain), "abc"))
+    assert [result["status"] for result in results] == ["success"] * 3
+
+
+def test_a_call_is_refused_when_the_lock_holder_is_stuck(plain):
+    with by_hand.session(plain) as holder, by_hand.session(plain) as waiter:
+        acquire_for_session(holder, "example", 20)
+        with pytest.raises(Refused):
+            acquire_for_session(waiter, "example", 0.2)
+
+
+def test_a_list_of_callers_clients_gets_hosts(plain):
+    hard.quorum_write(b"x", "obj", client=[plain] * 5)
+    assert hard.quorum_read("obj", client=[plain] * 5) == b"x"
+
+
+def test_a_client_on_kazoos_eventlet_handler_gets_hosts(plain, ensemble):
+    green = KazooClient(ensemble.hosts + plain.chroot, handler=SequentialEventletHandler())
+    assert hard.quorum_write(b"x", "obj", client=green)
+
+
+def test_a_missing_chroot_of_two_levels_is_created(plain, ensemble):
+    hard.quorum_write(b"x", "obj", client=KazooClient(f"{ensemble.hosts}{plain.chroot}/course/group"))
+    plain.sync("/")
+    assert plain.exists("/course/group/objects/obj")
+
+
+def test_new_znodes_get_the_clients_access_list_and_existing_ones_keep_theirs(plain, ensemble):
+    # Everybody may read and delete, so that the fixture can clean up. Only the login may write.
+    acl = [
+        ACL(Permissions.ALL, Id("auth", "")),
+        ACL(Permissions.READ | Permissions.DELETE, Id("world", "anyone")),
+    ]
+    client = KazooClient(
+        ensemble.hosts + plain.chroot, auth_data=[("digest", "student_a:x")], default_acl=acl
+    )
+    hard.quorum_write(b"x", "obj", client=client)
+    plain.sync("/")
+    for path in ("/epoch", "/hosts", "/objects/obj", "/objects/obj/replica_1"):
+        writers = {entry.id.scheme for entry in plain.get_acls(path)[0] if entry.perms & Permissions.WRITE}
+        assert writers == {"digest"}, path
+    assert plain.get_acls("/")[0] == OPEN_ACL_UNSAFE
+
+
+@pytest.mark.parametrize("payload", [[2, 7], 5, None])
+def test_a_payload_of_the_wrong_type_creates_nothing(plain, payload):
+    with pytest.raises(TypeError):
+        hard.quorum_write(payload, "obj", client=plain)
+    with pytest.raises(TypeError):
+        medium.master_synchronous_write(payload, client=plain)
+    plain.sync("/")
+    assert plain.get_children("/") == []
+
+
+@pytest.mark.whole
+def test_forked_processes_can_read_after_their_parent_has_written():
+    program = """
+        import multiprocessing
+        from demo_hard_quorum import quorum_read, quorum_write
+        quorum_write(b"kept", "obj")
+        with multiprocessing.get_context("fork").Pool(3) as pool:
+            print(pool.map_async(quorum_read, ["obj"] * 6).get(90))
+    """
+    done = python("-m", "lab", "run", "--servers", "1", "--", sys.executable, "-c", textwrap.dedent(program))
+    assert done.stdout.splitlines() == [str([b"kept"] * 6)], done.stderr
 
 
 @pytest.mark.whole

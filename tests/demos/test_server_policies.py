@@ -1,0 +1,70 @@
+"""These tests cover a server that requires SASL or enforces a quota, and a caller's connection settings."""
+
+from types import SimpleNamespace
+
+import pytest
+from kazoo.client import KazooClient
+from kazoo.exceptions import QuotaExceededError, SessionClosedRequireSaslError
+
+from app.errors import ServerPolicyError
+from app.zookeeper import client as zk
+from app.zookeeper.borrowing import hosts_of, security_options_of
+from app.zookeeper.connection import client_of
+from tests.commands import python, surroundings
+from tests.conftest import ROOT
+
+# A demo whose background thread gets a quota error and ignores it, while the act waits.
+QUOTA_DEMO = """
+import app  # it must be imported before eventlet
+import eventlet
+from kazoo.exceptions import QuotaExceededError
+from app.checker.judges import judge_registers
+from app.demo.demo_run import Demo, leave, main_of
+from app.zookeeper import client as zk
+
+def write():
+    try:
+        zk.committed([QuotaExceededError()])
+    except zk.TransactionFailed:
+        pass
+
+def play(stage, protocol):
+    eventlet.spawn(write)
+    eventlet.sleep(5)
+
+leave(main_of(Demo("full", "full.py", "", "", lambda stage: stage, play, judge_registers), None))
+"""
+
+
+@pytest.mark.parametrize(
+    ("answer", "cause"), [(SessionClosedRequireSaslError, "SASL"), (QuotaExceededError, "quota")]
+)
+def test_a_rejection_names_its_cause(answer, cause):
+    def get(timeout):
+        raise answer
+
+    with pytest.raises(ServerPolicyError, match=cause):
+        zk.wait(SimpleNamespace(get=get), zk.Deadline(1))
+
+
+def test_a_full_quota_in_a_background_thread_ends_a_demo_with_one_line_and_status_3(tmp_path):
+    script = tmp_path / "full.py"
+    script.write_text(QUOTA_DEMO, encoding="utf-8")
+    done = python(script, "--simulated", env=surroundings() | {"PYTHONPATH": str(ROOT)})
+    assert (done.returncode, ["quota" in line for line in done.stderr.splitlines()]) == (3, [True])
+
+
+def test_an_ipv6_address_keeps_its_brackets():
+    assert hosts_of(KazooClient("[::1]:2281/course")) == "[::1]:2281"
+
+
+def test_tls_settings_reach_the_new_client():
+    settings = {
+        "use_ssl": True,
+        "ca": "ca.pem",
+        "certfile": "a.pem",
+        "keyfile": "a.key",
+        "check_hostname": True,
+    }
+    client = client_of("127.0.0.1:2281", **security_options_of(KazooClient("127.0.0.1:2281", **settings)))
+    assert {name: getattr(client, name) for name in settings} == settings
