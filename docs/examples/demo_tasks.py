@@ -16,7 +16,8 @@ TASKS = 5
 
 
 def play(stage: Stage, protocol: str) -> None:
-    del protocol  # there is one
+    if protocol != stage.options.shows[-1]:
+        return  # this demo has no naive version, so it runs once
     stage.story.act("ada sleeps during her task, beyond her session; bob takes over; ada wakes up")
     for index in range(TASKS):
         stage.client.create(paths.task(JOB_ID, PHASE, index), Attempt().to_bytes(), makepath=True)

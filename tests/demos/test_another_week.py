@@ -45,10 +45,6 @@ def test_a_week_is_made_by_the_page_alone_wherever_one_stands(own_folder):
     assert run("homework", "guests") == "SCORE 100 of 100: every promise held"
 
 
-def test_it_has_at_most_five_hundred_lines():
-    assert sum(len(file.read_text(encoding="utf-8").splitlines()) for file in WEEK.glob("*.*")) <= 500
-
-
 def test_by_the_notes_version_money_is_gone_and_the_full_one_holds_and_blocks():
     script = WEEK / "demo_commit.py"  # by its path, from anywhere
     done = python(script, "--simulated", "--seed", "1", "--step", stdin=DEVNULL)

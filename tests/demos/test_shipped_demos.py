@@ -1,0 +1,22 @@
+"""This test runs every demo that the project ships on simulated servers."""
+
+from subprocess import DEVNULL
+
+import pytest
+
+from tests.commands import python, surroundings
+from tests.conftest import ROOT
+
+# Other tests run the three top-level demos in the fast suite, too.
+DEMOS = [
+    *(pytest.param(path, id=path.name, marks=pytest.mark.whole) for path in sorted(ROOT.glob("demo_*.py"))),
+    *(pytest.param(path, id=path.name) for path in sorted(ROOT.glob("docs/**/demo_*.py"))),
+]
+
+
+@pytest.mark.parametrize("script", DEMOS)
+def test_the_demo_reaches_a_verdict_with_its_default_options(script):
+    environ = surroundings() | {"PYTHONPATH": str(ROOT)}
+    done = python(script, "--simulated", "--seed", "1", stdin=DEVNULL, env=environ)
+    assert (done.returncode, "VERDICT held: " in done.stdout) == (0, True), str(done)
+    assert "Traceback" not in done.stderr
