@@ -6,6 +6,7 @@ on the shared volume before it is answered, so the next master has it; it is for
 """
 
 import re
+import uuid
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Self
@@ -20,18 +21,36 @@ from app.web.stream import PAGE, Stream
 
 _NAME = "ballot"
 _VOTER = re.compile(r"[0-9a-f]{16,32}")
+_SEQUENCE = re.compile(r"[0-9]{1,16}")
 _MOST_VOTERS = 2_000
+
+
+def _new_token() -> str:
+    return uuid.uuid4().hex
 
 
 @dataclass(frozen=True, slots=True)
 class Ballot:
-    """One round. ``first``: how often each answer was chosen in the round before."""
+    """One round of voting.
+
+    Attributes:
+        step: The step of the lesson that asks the question.
+        round: The number of the round within the step, from 1.
+        votes: The answer of each voter.
+        shown: Whether the instructor has closed the round and shown the counts.
+        first: The counts of the previous round, if they were shown.
+        token: A random value that tells this round from an earlier one with the same ``id``, as when the
+            lesson returns to a step. It is empty in a ballot that release 12.0 stored.
+        sequences: The sequence number of each voter's latest choice, for voters that send one.
+    """
 
     step: int = 0
     round: int = 1
     votes: Mapping[str, int] = field(default_factory=dict)
     shown: bool = False
     first: Sequence[int] = ()
+    token: str = ""
+    sequences: Mapping[str, int] = field(default_factory=dict)
 
     @property
     def id(self) -> str:
@@ -42,16 +61,33 @@ class Ballot:
         chosen = list(self.votes.values())
         return [chosen.count(number) for number in range(len(LESSON[self.step]["answers"]))]
 
-    def with_vote(self, voter: str, answer: int) -> Self:
-        """The voter's only one. Raises BadRequest."""
+    def with_vote(self, voter: str, answer: int, sequence: int | None = None) -> Self:
+        """Return the ballot with this voter's vote set or replaced.
+
+        Args:
+            voter: The browser's random number.
+            answer: The index of the chosen answer.
+            sequence: Orders the voter's choices. A request that was overtaken by a later one changes nothing.
+
+        Raises:
+            BadRequest: The voter or the answer is invalid, or the ballot is full.
+        """
         if not _VOTER.fullmatch(voter) or not 0 <= answer < len(LESSON[self.step]["answers"]):
             raise BadRequest("a vote has a voter, 16 to 32 hexadecimal digits, and the number of an answer")
         if voter not in self.votes and len(self.votes) >= _MOST_VOTERS:
             raise BadRequest(f"{_MOST_VOTERS} have chosen: there is no place for more", 503)
-        return replace(self, votes={**self.votes, voter: answer})
+        if sequence is None:
+            return replace(self, votes={**self.votes, voter: answer})
+        if voter in self.votes and sequence < self.sequences.get(voter, 0):
+            return self
+        return replace(
+            self, votes={**self.votes, voter: answer}, sequences={**self.sequences, voter: sequence}
+        )
 
     def again(self) -> Self:
-        return replace(self, round=self.round + 1, votes={}, shown=False, first=self.counts)
+        """Return the next round of the same question."""
+        first = self.counts if self.shown else ()
+        return type(self)(self.step, self.round + 1, first=first, token=_new_token())
 
 
 _STORED = TypeAdapter(Ballot)
@@ -66,27 +102,35 @@ class Ballots:
         self._tell = tell
         self._phones = Stream()
         try:
-            self._ballot = _STORED.validate_python(chronicle.kept.get(_NAME, {}))
+            self._ballot = _STORED.validate_python(chronicle.kept.get(_NAME))
         except ValidationError:
-            self._ballot = Ballot()
+            self._ballot = Ballot(token=_new_token())
         self.lesson_moved()
 
     @property
     def view(self) -> dict[str, Any]:
-        """For pages. Nobody sees how the others choose before the answers are shown."""
+        """For pages. The counts are secret until they are shown or the experiment begins."""
         now = self._ballot
-        counts = now.counts if now.shown else None
+        counts = now.counts if now.shown or self._lesson()["clicks"] else None
         return {"round": now.round, "chosen": len(now.votes), "counts": counts, "first": now.first}
 
     @property
     def asked(self) -> dict[str, Any]:
-        """For phones: the question and its answers, and nothing else."""
+        """For phones: the question, its answers, and the right one once the lesson has explained it."""
         lesson, now = self._lesson(), self._ballot
         if not lesson["held"]:
-            return {"id": "", "ask": "", "answers": [], "open": False}
+            return {"id": "", "ask": "", "answers": [], "open": False, "token": "", "right": None}
         scene = LESSON[now.step]
         answers = [answer for answer, *_ in scene["answers"]]
-        return {"id": now.id, "ask": scene["ask"], "answers": answers, "open": self._is_open}
+        right = next(number for number, answer in enumerate(scene["answers"]) if len(answer) == 1)
+        return {
+            "id": now.id,
+            "ask": scene["ask"],
+            "answers": answers,
+            "open": self._is_open,
+            "token": now.token,
+            "right": right if lesson["clicks"] > len(scene["do"]) else None,
+        }
 
     @property
     def _is_open(self) -> bool:
@@ -100,17 +144,39 @@ class Ballots:
     def lesson_moved(self) -> None:
         """Another step has another question; the votes on the last one are forgotten."""
         if self._ballot.step != (step := self._lesson()["step"]):
-            self._change(Ballot(step))
+            self._change(Ballot(step, token=_new_token()))
+        else:
+            self._tell()  # the first click reveals the counts
         self._phones.tell("snapshot", None, lambda: self.asked)
 
-    def vote(self, ballot: str, voter: str, answer: str) -> dict[str, Any]:
-        """Returns when the vote is kept. Raises BadRequest."""
-        if ballot != self._ballot.id or not self._is_open:
+    def vote(
+        self, ballot: str, voter: str, answer: str, token: str = "", sequence: str = ""
+    ) -> dict[str, Any]:
+        """Count a vote, and return once it is on the shared volume.
+
+        Args:
+            ballot: The id of the round.
+            voter: The browser's random number.
+            answer: The index of the chosen answer.
+            token: The round's token, or empty to accept any round with that id.
+            sequence: A number that grows with each choice of this voter, or empty.
+
+        Returns:
+            The id of the round, and the answer that is stored for this voter.
+
+        Raises:
+            BadRequest: The vote is invalid (400), the round is over (409), or the vote is in doubt (503).
+        """
+        if ballot != self._ballot.id or token not in ("", self._ballot.token) or not self._is_open:
             raise BadRequest("this question is closed", 409)
-        self._change(self._ballot.with_vote(voter, int(answer) if answer in tuple("0123") else -1))
+        if sequence and not _SEQUENCE.fullmatch(sequence):
+            raise BadRequest("a vote's sequence is a whole number of at most 16 digits")
+        number = int(answer) if answer in tuple("0123") else -1
+        updated = self._ballot.with_vote(voter, number, int(sequence) if sequence else None)
+        self._change(updated)
         if not self._chronicle.settle():
             raise BadRequest("the vote can't be kept at the moment: try again", 503)
-        return {"id": ballot, "answer": int(answer)}
+        return {"id": ballot, "answer": updated.votes[voter]}
 
     def go_on(self, what: object) -> None:
         """``show`` the answers, or let all choose ``again``. Raises BadRequest."""

@@ -24,12 +24,24 @@ _NAME = "lesson"
 _NOBODY = {"page": "", "held": False, "step": 0, "clicks": 0}
 
 
+def _fits_this_lesson(stored: object) -> bool:
+    """Whether a stored position exists in this lesson. An earlier run may have had more steps."""
+    if not isinstance(stored, dict) or any(
+        type(stored.get(key)) is not type(_NOBODY[key]) for key in _NOBODY
+    ):
+        return False
+    step = stored["step"]
+    return bool(0 <= step < len(LESSON) and 0 <= stored["clicks"] <= len(LESSON[step]["do"]) + 1)
+
+
 class Lesson:
     """One for the whole class; ``chronicle`` keeps it for the next master."""
 
     def __init__(self, chronicle: Chronicle, tell: Notify) -> None:
         self._chronicle = chronicle
         self._tell = tell
+        if not _fits_this_lesson(self.view):
+            chronicle.kept[_NAME] = dict(_NOBODY)
         self._keep()  # who ran it under a former master is about to say so
 
     def close(self) -> None:

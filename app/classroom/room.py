@@ -49,6 +49,7 @@ class Classroom:
         self._folder = local.shared_dir / "classroom"
         self._bench: Bench | None = None
         self._lesson: Any = None
+        self._demo_is_running = False  # a pod has memory for only one
         self._ballots: Ballots | None = None
         self._phones = Seats(_MOST_PHONES)
         self._class_url = local.class_url
@@ -203,7 +204,13 @@ class Classroom:
     def lesson_plays(self) -> Answer:
         """A demo on these servers, in a process of its own, as by ``kubectl exec``."""
         self._only_who_runs_it()
-        return jsonify({"text": self._lesson.play()})
+        if self._demo_is_running:
+            raise BadRequest("a demo is already running: wait until it has finished", 409)
+        self._demo_is_running = True
+        try:
+            return jsonify({"text": self._lesson.play()})
+        finally:
+            self._demo_is_running = False
 
     def predictions(self) -> Answer:
         """The questions, to print."""
@@ -229,8 +236,8 @@ class Classroom:
 
     def vote(self) -> Answer:
         """All of it is in the address, so that it passes where one may only look."""
-        said = [request.args.get(name, "") for name in ("ballot", "voter", "answer")]
-        return jsonify(self._votes().vote(*said))
+        fields = [request.args.get(name, "") for name in ("ballot", "voter", "answer", "token", "sequence")]
+        return jsonify(self._votes().vote(*fields))
 
     def vote_events(self) -> Answer:
         votes, master = self._votes(), self._master
@@ -243,7 +250,7 @@ class Classroom:
         if not self._class_url:
             raise BadRequest("no address is known at which others reach this page", 404)
         drawn = BytesIO()
-        segno.make(f"{self._class_url}/vote").save(drawn, kind="svg", scale=4, border=2)
+        segno.make(f"{self._class_url}/vote").save(drawn, kind="svg", scale=4, border=4, light="white")
         return Response(drawn.getvalue(), mimetype="image/svg+xml")
 
     def bench_write(self) -> Answer:

@@ -66,6 +66,7 @@ FLAGS = {
     "docker unpause": "",
     "docker rmi": "",
     "docker save": "-o=",
+    "docker stats": "",
     "docker version": "--format=",
     "kind": "",
     "kind create cluster": "--name= --wait= --config=",

@@ -1,6 +1,7 @@
 """Votes on the lesson's questions, and the questions themselves."""
 
 import os
+from dataclasses import replace
 
 import pytest
 
@@ -16,7 +17,7 @@ def test_everybody_has_one_vote_a_round_and_a_second_round_stands_beside_the_fir
     ballot = Ballot(0).with_vote(ADA, 0).with_vote(BOB, 1).with_vote(ADA, 1)
     assert ballot.counts == [0, 2, 0, 0]
 
-    again = ballot.again()
+    again = replace(ballot, shown=True).again()
 
     assert (again.counts, again.first, again.id) == ([0, 0, 0, 0], [0, 2, 0, 0], "0.2")
 

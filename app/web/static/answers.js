@@ -11,11 +11,14 @@ export class Answers {
     this.taken = JSON.parse(sessionStorage.getItem(TAKEN) ?? "{}");
     click("votes-show", () => this.order("show"));
     click("votes-again", () => this.order("again"));
+    click("votes-enlarge", () => found("join").showModal());
+    click("join", () => found("join").close());
     click("others", () => (found("answers").hidden = !found("answers").hidden));
   }
 
   /** The votes, as the master has them. */
   take(ballot) {
+    if (this.explained && ballot?.chosen && !this.ballot?.chosen) found("answers").hidden = false;
     this.ballot = ballot;
     this.tell();
   }
@@ -27,8 +30,9 @@ export class Answers {
   /** `asked`: the question stands, and nothing has been done yet; `told`: the reason is there. */
   show({ answers, ask, why }, step, { asked, told, looks }) {
     this.asked = asked;
+    this.explained = told;
     const list = found("answers");
-    list.hidden = !asked;
+    list.hidden = !asked && !(told && this.ballot?.chosen);
     found("others").hidden = !told;
     list.replaceChildren(
       ...answers.map(([answer, unless], number) => {
@@ -56,15 +60,16 @@ export class Answers {
     found("votes-show").hidden = looks || !chosen || !!counts;
     found("votes-again").hidden = looks || !counts;
     const code = found("votes-code");
-    code.hidden = !url;
-    if (url && !code.src) code.src = "vote/code.svg";
-    code.title = code.alt = url ? `${url}/vote` : "";
+    found("votes-enlarge").hidden = found("votes-address").hidden = !url;
+    for (const image of [code, found("join-code")]) if (url && !image.src) image.src = "vote/code.svg";
+    for (const id of ["votes-address", "join-address"]) say(id, url ? `${url}/vote` : "");
+    const withCounts = this.asked || (this.explained && chosen > 0);
     const most = Math.max(1, ...(counts ?? []), ...first);
     [...found("answers").children].forEach((one, number) => {
       const [now, before] = [counts?.[number], first[number]];
       const bar = one.querySelector(".bar");
-      say(bar, this.asked ? [before, now].filter((count) => count != null).join(" → ") : "");
-      for (const [name, count] of [["--first", before], ["--now", now]]) bar.style.setProperty(name, this.asked ? (count ?? 0) / most : 0);
+      say(bar, withCounts ? [before, now].filter((count) => count != null).join(" → ") : "");
+      for (const [name, count] of [["--first", before], ["--now", now]]) bar.style.setProperty(name, withCounts ? (count ?? 0) / most : 0);
     });
   }
 

@@ -79,8 +79,13 @@ export const post = (route, body, more) =>
 
 const hex = (bytes) => Array.from(crypto.getRandomValues(new Uint8Array(bytes)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 export const newKey = () => hex(16);
-export const page = sessionStorage.getItem("page") ?? hex(8);
-sessionStorage.setItem("page", page);
+export let page = hex(8);
+try {
+  page = sessionStorage.getItem("page") ?? page;
+  sessionStorage.setItem("page", page);
+} catch {
+  // A phone that blocks storage can still vote.
+}
 
 // -- a pod's colour and letter: by the number that ends its name, or by the replica that it hosts --
 

@@ -6,6 +6,7 @@ import { ask, click, explained, found, h, page, pause as rest, post, put, say, u
 import { holders } from "./quorum.js";
 
 const AT = "lesson step";
+const WEEK = "lesson week"; // the title of the added step at which the lesson has already opened once
 const OPEN = "lesson is open";
 const PLAY_MS = 130_000; // a demo takes as long as it takes, up to two minutes
 const KEEP_MS = 15_000; // the lesson is free a minute after its page has fallen silent
@@ -34,10 +35,19 @@ export class Lesson {
   /** Where there is a lesson, one begins there. Its button comes with its words. */
   async offer(there) {
     if (there) this.steps = await (this.asked ??= ask("/lesson").catch(() => (this.asked = null)));
+    if (this.steps) this.startAtWeek();
     if (this.steps) this.at = Math.min(this.at, this.steps.length - 1);
     found("lesson-open").hidden = found("tour").hidden = !there || !this.steps;
     found("sample-picture").classList.toggle("first", !there);
     if (there && this.steps && !this.open && sessionStorage.getItem(OPEN)) this.comeBack();
+  }
+
+  /** With `--week`, the lesson opens at the week's first step. After that it opens where it was left. */
+  startAtWeek() {
+    const first = this.steps.findIndex(({ clicks }) => clicks.some((name) => name.startsWith("play ")));
+    const title = this.steps[first]?.title ?? "";
+    if (title && title !== localStorage.getItem(WEEK) && !this.looks) localStorage.setItem(AT, (this.at = first));
+    localStorage.setItem(WEEK, title);
   }
 
   /** The page was loaded again: what was done whole is still there to look at. */
@@ -120,7 +130,8 @@ export class Lesson {
     const last = left > 0 ? 1 : 2 - left; // and the one before it
     const words = [line("Predict: ", ask), line("See: ", see), line("Why: ", why)].slice(Math.max(0, last - 2), last);
     if (this.looks) words.unshift(line("", "Another page runs the lesson, and you look on."));
-    put("lesson-words", ...(this.trouble ? [line("Not seen: ", `${this.trouble}. Do this step again.`)] : words));
+    const advice = this.trouble.startsWith("not on simulated servers") ? "" : " Do this step again.";
+    put("lesson-words", ...(this.trouble ? [line("Not seen: ", `${this.trouble}.${advice}`)] : words));
     this.answers.show(this.steps[this.at], this.at, { asked: !this.done && !this.trouble, told: left < 0, looks: this.looks });
     const taken = left < 0 && this.at === this.steps.length - 1 ? this.answers.sheet() : [];
     found("taken").hidden = !taken.length;

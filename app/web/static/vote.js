@@ -5,61 +5,117 @@ import { below, found, h, newKey, pause, say } from "./dom.js";
 const AGAIN_MS = 1_000;
 const SILENCE_MS = 25_000; // the master gives a sign of life every ten seconds
 const letter = (number) => "ABCD"[number];
-const voter = (localStorage.voter ??= newKey());
+const memory = {}; // takes the place of localStorage where the browser blocks that
+const voter = stored("voter") || newKey();
+store("voter", voter);
 let now = { id: "", answers: [], open: false };
+let pending = null; // the choice that is on its way to the master
+let notice = ""; // why the last choice of this round is not counted
+let reconnected = false;
 let heard = 0;
 let source = null;
 
-/** What this browser chose in this round; -1: nothing. What it chose before is forgotten. */
-const chosen = () => {
-  const [id, answer] = (localStorage.vote ?? "").split(" ");
-  return id === now.id ? Number(answer) : -1;
-};
+function stored(key) {
+  try {
+    return memory[key] ?? localStorage.getItem(key) ?? "";
+  } catch {
+    return "";
+  }
+}
 
-function show(words) {
+function store(key, value) {
+  try {
+    localStorage.setItem(key, value);
+  } catch {
+    memory[key] = value;
+  }
+}
+
+const round = () => (now.token ? `${now.id}.${now.token}` : now.id);
+
+/** The answer that the master has confirmed for this browser in this round, or -1. */
+const confirmed = () => {
+  const [id, answer] = stored("confirmed vote").split(" ");
+  return id && id === round() ? Number(answer) : -1;
+};
+const chosen = () => pending?.answer ?? confirmed();
+
+function statusText() {
+  if (!now.id) return "The next question comes soon.";
+  if (pending) return "sending …";
+  const mine = confirmed() < 0 ? "" : letter(confirmed());
+  if (now.right != null) return `The right answer is ${letter(now.right)}.${mine && ` You chose ${mine}.`}`;
+  if (!now.open) return `${notice}${mine && `You chose ${mine}. `}Look at the projector.`;
+  return notice + (mine ? `${mine} is counted. Until the answers are shown you may choose another.` : "Choose one.");
+}
+
+function show() {
+  const focused = [...found("answers").children].indexOf(document.activeElement);
   say(found("ask"), now.ask || "What will happen?");
   found("answers").replaceChildren(
     ...now.answers.map((answer, number) => {
-      const one = h("button", { role: "radio", "aria-checked": `${number === chosen()}`, disabled: !now.open }, h("b", {}, letter(number)), ` ${answer}`);
+      const one = h("button", { role: "radio", "aria-checked": `${number === chosen()}`, disabled: !now.open }, h("b", {}, letter(number)), ` ${answer}${number === now.right ? " ✓" : ""}`);
       one.addEventListener("click", () => choose(number));
       return one;
     }),
   );
-  const closed = now.id ? "Look at the projector." : "The next question comes soon.";
-  say(found("said"), words ?? (!now.open ? closed : chosen() < 0 ? "Choose one." : `${letter(chosen())} is counted. Until the answers are shown you may choose another.`));
+  found("answers").children[focused]?.focus();
+  say(found("said"), statusText());
 }
 
-/** Said again until the master has it, or asks something else. */
+/** Sends a choice until the master confirms or refuses it, or a newer choice or round replaces it. */
 async function choose(answer) {
-  const { id } = now;
-  localStorage.vote = `${id} ${answer}`;
-  show("sending …");
-  found("answers").children[answer].focus();
-  while (now.id === id && now.open && chosen() === answer) {
-    const reply = await fetch(below(`/vote?ballot=${id}&voter=${voter}&answer=${answer}`), { method: "POST", signal: AbortSignal.timeout(8_000) }).catch(() => null);
-    if (reply?.ok) return chosen() === answer && show();
-    if (reply?.status === 409) break; // closed a moment ago: it wasn't counted
-    await pause(AGAIN_MS * (1 + Math.random()));
+  const sequence = Math.max(Date.now(), Number(stored("vote sequence")) + 1);
+  const query = new URLSearchParams({ ballot: now.id, token: now.token ?? "", voter, answer, sequence });
+  const previous = stored("confirmed vote");
+  const request = (pending = { answer });
+  let inDoubt = false; // an earlier attempt may have been counted
+  store("vote sequence", `${sequence}`);
+  store("confirmed vote", ""); // from here on the master may have either answer
+  notice = "";
+  show();
+  while (pending === request) {
+    const reply = await fetch(below(`/vote?${query}`), { method: "POST", signal: AbortSignal.timeout(8_000) }).catch(() => null);
+    const body = await reply?.json().catch(() => null);
+    if (pending !== request) return;
+    if (reply?.ok && body?.id === now.id) {
+      // Another tab of this browser may have sent a newer choice in the meantime.
+      if (stored("vote sequence") === `${sequence}`) store("confirmed vote", `${round()} ${body.answer}`);
+      pending = null;
+    } else if (reply?.status === 409 || !now.open) {
+      const refused = reply?.status === 409 && !inDoubt;
+      if (refused) store("confirmed vote", previous);
+      if (confirmed() !== answer) notice = refused ? `${letter(answer)} came too late. ` : `Voting closed before ${letter(answer)} was confirmed. `;
+      pending = null;
+    } else {
+      inDoubt = true;
+      await pause(AGAIN_MS * (1 + Math.random()));
+    }
   }
-  if (now.id === id && chosen() === answer) {
-    localStorage.removeItem("vote");
-    show("Too late: the answers are shown.");
-  }
+  if (!pending) show();
 }
 
 function connect() {
   source?.close();
   heard = Date.now();
   source = new EventSource("vote/events");
+  source.addEventListener("open", () => (reconnected = true));
   source.addEventListener("beat", () => (heard = Date.now()));
   source.addEventListener("snapshot", (event) => {
     heard = Date.now();
     const fresh = JSON.parse(event.data);
-    if (JSON.stringify(fresh) === JSON.stringify(now) && found("answers").childElementCount) return;
+    const changed = JSON.stringify(fresh) !== JSON.stringify(now) || !found("answers").childElementCount;
+    const before = round();
     now = fresh;
-    show();
+    if (round() !== before) [pending, notice] = [null, ""];
+    // This may be a new master, and the old one may have confirmed the vote after it was deposed.
+    if (reconnected && now.open && !pending && confirmed() >= 0) choose(confirmed());
+    else if (changed) show();
+    reconnected = false;
   });
 }
+
+addEventListener("storage", () => now.id && show());
 
 // A browser gives up for good where something answered, and not with events: a master that is about to end.
 setInterval(() => (source.readyState === EventSource.CLOSED || Date.now() - heard > SILENCE_MS) && connect(), 2_000 + 1_000 * Math.random());
