@@ -148,7 +148,8 @@ class _Routes:
         return Response(page, status, mimetype="text/html", headers=headers)
 
     def upload(self) -> Answer:
-        self._master().admit()
+        key = request.headers.get("Idempotency-Key", "").strip()
+        self._master().admit(job_id_for(key) if key else None)
         self._own.computing.warm()  # while the upload arrives
         with self._worker.uploads.taking(request.content_length):
             received = receive(self._own.disk, self._own.local.max_upload_bytes)
