@@ -1,0 +1,99 @@
+"""In these scenarios a disk or the shared volume fails while an acknowledged job is running."""
+
+import errno
+from pathlib import Path
+
+import eventlet
+
+from app.cluster.election import holder
+from app.zookeeper import paths
+from proof.common.patience import until
+from proof.simulation.scenarios import check, require
+from proof.simulation.scenarios.cluster import RECOVERY_S, Cluster, rows
+from proof.simulation.simulated_stage import SimulatedStage
+
+# The job takes 160 s, so it outlasts the replacement of two pods.
+_LONG_JOB = rows(200)
+
+
+def _start_job(cluster: Cluster, data: bytes) -> str:
+    """Upload a job and let its first task read the input. An earlier fault would be noticed and repaired."""
+    job_id = cluster.upload("long", data)
+    eventlet.sleep(2.0)
+    return job_id
+
+
+def unreadable_upload(stage: SimulatedStage, root: Path) -> None:
+    """Reading one shared upload fails with EIO, and then the backup is replaced."""
+    cluster = Cluster(stage, root)
+    job_id = _start_job(cluster, _LONG_JOB)
+    # The fault belongs to the inode, as a bad sector does: a new file of the same name can be read.
+    bad_inode = root / "bad inode"
+    bad_inode.hardlink_to(cluster.shared_upload(job_id))
+    cluster.fail_files(errno.EIO, lambda path: path.exists() and path.samefile(bad_inode))
+    cluster.replace_backup()
+    cluster.check_finishes(job_id)
+
+
+def lost_upload(stage: SimulatedStage, root: Path) -> None:
+    """The shared upload is lost. The backup is replaced, and the primary once the cluster is healthy."""
+    cluster = Cluster(stage, root)
+    job_id = _start_job(cluster, _LONG_JOB)
+    stage.harmed("damage", "lose")
+    cluster.shared_upload(job_id).unlink()
+    cluster.replace_backup()
+    check(
+        cluster.copies(cluster.backup, job_id),
+        "a new backup has every upload that the primary has",
+        f"{cluster.backup.name} became the backup without the upload",
+    )
+    cluster.wait_until_healthy()
+    cluster.replace_pod(cluster.primary)
+    cluster.check_finishes(job_id)
+
+
+def late_upload(stage: SimulatedStage, root: Path) -> None:
+    """The shared upload is missing and cannot be restored until after a new backup has joined."""
+    cluster = Cluster(stage, root)
+    job_id = _start_job(cluster, rows(2000))
+    shared = cluster.shared_upload(job_id)
+    shared.unlink()
+    heal = cluster.fail_files(errno.ENOSPC, lambda path: path.parent == shared.parent and path != shared)
+    cluster.replace_backup()
+    cluster.wait_until_healthy()
+    eventlet.sleep(stage.choose.uniform(5.0, 60.0))
+    heal()
+    fetched = until(lambda: cluster.copies(cluster.backup, job_id), RECOVERY_S, 2.0)
+    require(not cluster.has_ended(job_id), "the job ended before the backup needed its upload")
+    evidence = f"{cluster.backup.name} lacks the upload {RECOVERY_S:g} s after the volume was repaired"
+    check(fetched, "a backup fetches the uploads that it lacks", evidence)
+
+
+def resent_upload(stage: SimulatedStage, root: Path) -> None:
+    """Every copy of an upload is lost, and the client sends the upload again under its key."""
+    cluster = Cluster(stage, root)
+    job_id = _start_job(cluster, _LONG_JOB)
+    stage.harmed("damage", "lose")
+    for copy in sorted(root.glob(f"*/uploads/{job_id}.*")):
+        copy.unlink()
+    eventlet.sleep(stage.choose.uniform(0.0, 20.0))
+    cluster.upload("long", _LONG_JOB)
+    cluster.check_finishes(job_id)
+
+
+def full_disk(stage: SimulatedStage, root: Path) -> None:
+    """The backup is lost, and the disks of the workers that are next in line are full."""
+    cluster = Cluster(stage, root)
+    job_id = _start_job(cluster, rows(500))
+    seats = sorted(stage.ensemble.nodes[paths.ELECTION].children, key=lambda seat: seat[-10:])
+    pair = (stage.epoch.primary_seat, stage.epoch.backup_seat)
+    waiting = [cluster.hosts[holder(seat)] for seat in seats if seat not in pair]
+    # The first in line, and the first on another machine than the primary's, who is preferred.
+    elsewhere = [host for host in waiting if host.number % 2 != cluster.primary.number % 2]
+    full = [host.disk for host in waiting[:1] + elsewhere[:1]]
+    heal = cluster.fail_files(
+        errno.ENOSPC, lambda path: path.suffix == ".part" and any(disk in path.parents for disk in full)
+    )
+    cluster.replace_backup()
+    heal()
+    cluster.check_finishes(job_id)

@@ -1,0 +1,47 @@
+"""The ``recovery`` workload runs scripted scenarios, one for each seed, in rotation.
+
+The scenarios are separate from the random workloads so that adding one changes no seed of those workloads.
+The homework grader depends on their seeds.
+"""
+
+import gc
+
+from app.checker.verdict import Verdict, violated
+from proof.simulation.scenarios import CheckFailed, SetupFailed, backlog, disks, replicas, retries
+from proof.simulation.scratch import scratch_folder
+from proof.simulation.simulated_stage import Played, Script, SimulatedStage
+from proof.simulation.worlds.worker_world import add_jobs
+
+# Seed 1 runs the first scenario. The most expensive ones come last.
+SCENARIOS = (
+    replicas.data_loss_during_write,
+    retries.retry_with_too_few_workers,
+    disks.unreadable_upload,
+    disks.lost_upload,
+    disks.late_upload,
+    disks.resent_upload,
+    disks.full_disk,
+    retries.overlapping_retries,
+    retries.rapid_second_attempt,
+    backlog.hand_over,
+    backlog.many_recent_records,
+    backlog.old_waiting_jobs,
+)
+
+
+def play(script: Script) -> Played:
+    """Run the scenario of the script's seed. A scenario is fixed, so it ignores the limits of shrinking."""
+    gc.disable()  # the green threads of a dead process must not be unwound
+    add_jobs()
+    scenario = SCENARIOS[(script.seed - 1) % len(SCENARIOS)]
+    name = scenario.__name__
+    with scratch_folder() as root:
+        stage = SimulatedStage(script)
+        try:
+            scenario(stage, root)
+            result = name, Verdict("held", f"the scenario {name} passed")
+        except CheckFailed as failure:
+            result = failure.guarantee, violated(f"in the scenario {name}, {failure}")
+        except SetupFailed as failure:
+            result = name, Verdict("in doubt", f"the scenario {name} is inconclusive: {failure}")
+        return stage.played([result], clients=1)
