@@ -44,7 +44,10 @@ def quorum_write(payload_data: bytes | str, object_id: str, *, client: Any = Non
 
 
 def quorum_read(object_id: str, *, client: Any = None) -> bytes:
-    """The newest completed value; creates nothing. ``client`` as above. Raises Refused or InDoubt."""
+    """Return the value of the last write that completed before this call, or of one concurrent or in doubt.
+
+    A read creates no object. ``client`` is as for :func:`quorum_write`. Raises Refused or InDoubt.
+    """
     with by_hand.register(object_id, client, quorum.Quorum(N, W, R)) as replicated:
         return replicated.read().value
 

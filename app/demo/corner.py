@@ -87,7 +87,9 @@ class Run:
             eventlet.sleep(zk.jittered(_HEARTBEAT_S))
             try:
                 self._hold()
-            except (*zk.NO_REPLY, ServerPolicyError) as error:
+            except ServerPolicyError as error:  # the run itself reports it
+                log.info("%s: %s", self.chroot, error)
+            except zk.NO_REPLY as error:
                 log.info("%s: %r", self.chroot, error)
             except NoNodeError:
                 # Another run has swept it: it had been away for more than a minute.

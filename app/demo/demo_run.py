@@ -24,6 +24,7 @@ from app.demo.live_replicas import LiveReplicas
 from app.demo.options import STANDARD_OUTPUT, Options, parse
 from app.demo.pod_client import GuestPods, choose_pods
 from app.demo.recording import NOT_A_RESULT
+from app.demo.signatures import Arguments, translating_arguments
 from app.demo.stage import LOST_AFTER_S, CannotGoOn, Group, Stage, first_line
 from app.demo.story import INTERRUPTED, UNREACHABLE, USAGE, Interrupted, Story, conclude, heard_or_not, whole
 from app.demo.waiting import PATIENCE_S
@@ -43,6 +44,14 @@ _HURRY_S = 10.0
 _DEFAULT_WORLDS = {"easy": "eventual", "medium": "pair", "hard": "quorum"}
 
 
+def _accept_pods_before_world(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Arguments:
+    """Accept ``pods`` as the eleventh positional argument, where a text means ``world``."""
+    if len(arguments) == 11 and callable(arguments[-1]) and "pods" not in keywords:
+        return arguments[:-1], keywords | {"pods": arguments[-1]}
+    return arguments, keywords
+
+
+@translating_arguments(_accept_pods_before_world)
 @dataclass(frozen=True, slots=True)
 class Demo(Generic[Group]):
     """What is one demo's own; the rest is the same for all."""
@@ -62,11 +71,7 @@ class Demo(Generic[Group]):
     pods: Callable[[Options], tuple[int, int]] = lambda options: (5, 2)
 
     def __post_init__(self) -> None:
-        # The eleventh positional argument may be either ``world`` or ``pods``; its type shows which.
-        eleventh: object = self.world
-        if callable(eleventh):
-            object.__setattr__(self, "pods", eleventh)
-        if callable(eleventh) or not eleventh:
+        if not self.world:
             object.__setattr__(self, "world", _DEFAULT_WORLDS.get(self.name, ""))
 
     def options(self, argv: Sequence[str] | None) -> Options:

@@ -5,50 +5,39 @@ Every fault to a participant is recorded here. Its body carries it out: one in t
 """
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal
 
 from app.checker.history import Recorder
 from app.cluster.guest_actor import Actor
 from app.demo.pods import GuestPod
+from app.demo.signatures import Arguments, translating_arguments
 
 # "gone": its pod has really died. The others are what this run did to it.
 State = Literal["up", "cut", "slow", "crashed", "gone"]
 
 
+def _accept_recorder_keyword(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Arguments:
+    """Accept ``recorder=`` as another name for ``_recorder=``."""
+    if "recorder" in keywords and "_recorder" not in keywords:
+        keywords["_recorder"] = keywords.pop("recorder")
+    return arguments, keywords
+
+
+@translating_arguments(_accept_recorder_keyword)
+@dataclass(eq=False)
 class Participant:
-    """One participant: a name for the screen, the history and the znodes, and a body.
+    """One participant: a name for the screen, the history and the znodes, and a body."""
 
-    Args:
-        name: The participant's name.
-        body: What carries out its faults: an actor in this process, or a pod.
-        _recorder: Records its faults in the history. By keyword it may also be given as ``recorder``.
-        _say: Prints a line when its pod is lost or returns. By default nothing is printed.
-        state: Its initial state.
-        _before: The state that it resumes when it returns after being gone.
-    """
+    name: str
+    body: Actor | GuestPod
+    _recorder: Recorder
+    _say: Callable[[str], None] = lambda line: None
+    state: State = "up"
+    _before: State = "up"  # it was gone
 
-    def __init__(
-        self,
-        name: str,
-        body: Actor | GuestPod,
-        _recorder: Recorder | None = None,
-        _say: Callable[[str], None] = lambda line: None,
-        state: State = "up",
-        _before: State = "up",
-        *,
-        recorder: Recorder | None = None,
-    ) -> None:
-        if recorder is None:
-            recorder = _recorder
-        if recorder is None:
-            raise TypeError("Participant() needs a recorder")
-        self.name = name
-        self.body = body
-        self._recorder = recorder
-        self._say = _say
-        self.state: State = state
-        self._before: State = _before
+    def __post_init__(self) -> None:
         if isinstance(self.body, GuestPod):
             self.body.on_lost, self.body.on_return = self.lost, self.returned
 
