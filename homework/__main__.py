@@ -22,7 +22,6 @@ from app.system import IN_WSL
 from homework.grading import POINTS, answer_trial as trial
 from homework.grading.console import LABELS, report
 from homework.grading.grader import InChildProcesses, possible_steps, results_after_each_step, run_cases
-from homework.grading.handout import write as write_handout
 from homework.grading.result import StepName
 from lab.console import Parser
 from proof.mutants import TOP
@@ -100,24 +99,26 @@ def main(argv: Sequence[str]) -> int:
 
 
 def handout(argv: Sequence[str]) -> int:
-    parser = Parser(prog=f"{PROGRAM} handout", description="Write what students get: all but what solves it.")
+    from homework.instructor.handout import contains_answer, is_built_in, write as write_handout
+
+    parser = Parser(prog=f"{PROGRAM} handout", description="Write the folder that students get.")
     parser.add_argument("folder", type=Path, help="a new one")
-    ours = [name for name in trial.ASSIGNMENTS if trial.file_of(name).parent == TOP / "homework"]
+    ours = [name for name in trial.ASSIGNMENTS if is_built_in(name)]
     told = "these assignments alone, as in quorum,tasks: name all that you will hand out"
     parser.add_argument("--only", metavar="NAMES", default=",".join(ours), help=told)
     given = parser.parse_args(argv)
-    names = given.only.split(",")
-    if unknown := set(names) - set(ours):
-        parser.error(f"--only {given.only}: there is no {min(unknown)!r}, but {', '.join(ours)}")
+    names = list(dict.fromkeys(name.strip() for name in given.only.split(",")))
+    if unknown := set(names) - set(trial.ASSIGNMENTS):
+        parser.error(f"--only {given.only}: there is no {min(unknown)!r}, but {', '.join(trial.ASSIGNMENTS)}")
     if not (TOP / "Makefile").is_file():
         parser.error("it is made of a clone of the project: there is none here")
     for name in names:
-        if not all("is not written yet" in said for said in with_a_pencil(name, trial.file_of(name))):
-            parser.error(f"homework/{name}.py has an answer in it: take it out first")
+        if contains_answer(name):
+            parser.error(f"{trial.file_of(name)} has an answer in it: take it out first")
     try:
         if given.folder.exists() and any(given.folder.iterdir()):
             parser.error(f"{given.folder} has something in it: name a new folder")
-        write_handout(given.folder, names)
+        write_handout(given.folder.resolve(), names)
     except OSError as error:
         parser.error(f"{given.folder}: {error.strerror}")
     print(f"{given.folder}: hand it out as an archive or as a repository")
@@ -125,8 +126,7 @@ def handout(argv: Sequence[str]) -> int:
 
 
 def autograder(argv: Sequence[str]) -> int:
-    from homework.grading import github
-    from homework.instructor import gradescope
+    from homework.instructor import github, gradescope
 
     parser = Parser(prog=f"{PROGRAM} autograder", description="Write what grades on a platform.")
     parser.add_argument("platform", choices=("gradescope", "github"))

@@ -8,10 +8,10 @@ One znode holds the configuration, and every pod keeps a copy of it, which a wat
 
 Write `newer` and `publish`, and have them graded as often as you like:
 
-    make homework
+    make homework OPTIONS=eventual
 
-It tries them with cases that you can check with a pencil, then on simulated servers under faults, then in the
-demo on real ones: a minute in all. It stops at the first promise that breaks, and says how.
+The grader runs test cases, then a simulation with faults, then the demo. It needs no servers and takes about
+a minute. It stops after the first step that fails, and explains the failure.
 
 Read docs/protocols/eventual.md before. Its links lead to our answer, app/consistency/eventual.py:
 follow them afterwards.

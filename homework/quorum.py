@@ -2,9 +2,11 @@
 
 Each replica holds a value with its version, and two of the five may be down. To write, a client asks three
 what they hold, chooses a version, and has three store the value. To read, it asks three, and chooses one
-answer, which it may have to store again before it returns it. Several clients do this at once. The promise:
+answer, which it may have to store again before it returns it. Several clients do this at once. The guarantee:
 
-    to its users the register looks like one copy: every read returns the newest completed write.
+    The register is linearizable. A read returns the value of the last write that completed before the read
+    began, or of a write that is concurrent with the read or in doubt. Once a read has returned a value, no
+    later read returns an older one.
 
 Write the four functions below, and have them graded as often as you like:
 

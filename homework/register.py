@@ -3,7 +3,9 @@
 A register has one value, which several clients read and write at once. It stands on three to seven replicas.
 The promise:
 
-    1. to its users the register looks like one copy: every read returns the newest completed write;
+    1. the register is linearizable. A read returns the value of the last write that completed before the read
+       began, or of a write that is concurrent with the read or in doubt. Once a read has returned a value, no
+       later read returns an older one;
     2. it can be read and written as long as more than half of the replicas are up, whichever they are.
 
 Any protocol will do that keeps it. The checker knows none: it looks at what users wrote and read. Have yours
@@ -52,5 +54,5 @@ class Register:
         raise NotImplementedError
 
     def read(self) -> str | None:
-        """The newest value; None before the first."""
+        """Return a value that promise 1 allows. None stands for the state before the first write."""
         raise NotImplementedError

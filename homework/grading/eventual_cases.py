@@ -1,11 +1,12 @@
 """The assignment ``eventual``: cases of a pencil's size, and what is said of an answer that fails one."""
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from types import ModuleType
 from typing import Any
 
 from app.consistency.eventual import Copy
-from homework.grading import Assignment
+from homework.grading import Assignment, Mistake, Severity
 
 _MOST_CALLS = 60  # calls of the znode in one publication; a right answer needs ten or so
 
@@ -18,18 +19,50 @@ def _newer(answer: ModuleType) -> Iterator[str]:
     newer = answer.newer
     old, new, large = (Copy(zxid, {"chunk_size": size}) for zxid, size in ((5, 9), (8, 3), (12, 10)))
     forward, back, first = newer(old, new), newer(new, old), newer(Copy(), old)
+
+    def mistake(message: str, held: Copy, offered: Copy, severity: Severity = "failed") -> Mistake:
+        expected, got = offered if offered.mzxid > held.mzxid else held, newer(held, offered)
+        return Mistake(
+            message, severity, call=f"newer({held}, {offered})", expected=repr(expected), got=repr(got)
+        )
+
     if neither := [result for result in (forward, back) if result not in (old, new)]:
-        yield f"newer returned {neither[0]!r}, which is neither of the two copies that it was given"
+        yield mistake(
+            f"newer returned {neither[0]!r}, which is neither of the two copies that it was given",
+            *((new, old) if forward in (old, new) else (old, new)),
+        )
     elif forward == old and newer(new, large) == new:
-        yield "a copy with zxid 5 was offered zxid 8, and kept 5: it never hears of anything new (promise 2)"
+        yield mistake(
+            "a copy with zxid 5 was offered zxid 8, and kept 5: it never hears of anything new (promise 2)",
+            old,
+            new,
+        )
     elif forward == new and back == old:
-        yield "a copy with zxid 8 was offered zxid 5, and took it: its reader goes back in time (promise 1)"
+        yield mistake(
+            "a copy with zxid 8 was offered zxid 5, and took it: its reader goes back in time (promise 1)",
+            new,
+            old,
+        )
     elif old in (forward, back):
-        yield "chunk_size 9 won over 3, although 3 was written later: values have no age, zxids do"
+        yield mistake(
+            "chunk_size 9 won over 3, although 3 was written later: values have no age, zxids do",
+            *((old, new) if forward == old else (new, old)),
+        )
     elif first != old:
-        yield "a copy that holds nothing yet (zxid -1) was offered its first value, and stayed empty"
+        yield mistake(
+            "a copy that holds nothing yet (zxid -1) was offered its first value, and stayed empty",
+            Copy(),
+            old,
+            "nearly correct",
+        )
     elif newer(old, again := Copy(5, {"chunk_size": 9})) is again:
-        yield "the same zxid was offered again, and taken as news: whoever follows the copy is told twice"
+        yield Mistake(
+            "the same zxid was offered again, and taken as news: whoever follows the copy is told twice",
+            "wasteful",
+            call=f"newer({old}, {again})",
+            expected="the held copy",
+            got="the offered copy",
+        )
 
 
 class Znode:
@@ -66,17 +99,27 @@ def _publish(answer: ModuleType) -> Iterator[str]:
     before, change = {"chunk_size": 1, "reducers": 2}, {"chunk_size": 9, "mappers": 4}
     quiet, wanted = Znode(before), {**before, **change}
     said = answer.publish(quiet, dict(change))
+    call = f"publish(znode, {change}) on a znode with {before}"
+    mistake = partial(Mistake, call=call, expected=f"the znode has {wanted}", got=f"it has {quiet.value}")
     if not quiet.written:
-        yield "publish returned, and had written nothing"
+        yield mistake("publish returned, and had written nothing")
     elif quiet.value == change:
-        yield f"{change} was published, and reducers=2 is gone: the change alone replaced everything"
+        yield mistake(f"{change} was published, and reducers=2 is gone: the change alone replaced everything")
     elif quiet.value == {**change, **before}:
-        yield "chunk_size=9 was published, and the znode still says 1: was the old value laid over the new?"
+        yield mistake(
+            "chunk_size=9 was published, and the znode still says 1: was the old value laid over the new?"
+        )
     elif quiet.value != wanted:
-        yield f"{change} was published; the znode should have {wanted}, and has {quiet.value}"
+        yield mistake(f"{change} was published; the znode should have {wanted}, and has {quiet.value}")
     elif said != wanted:
-        yield f"publish wrote {wanted}, and returned {said!r}"
-    else:
+        yield Mistake(
+            f"publish wrote {wanted}, and returned {said!r}",
+            "nearly correct",
+            call=call,
+            expected=repr(wanted),
+            got=repr(said),
+        )
+    if quiet.value == wanted:
         yield from _races(answer.publish)
 
 
@@ -84,25 +127,47 @@ def _races(publish: Callable[[Znode, dict[str, Any]], Any]) -> Iterator[str]:
     story = "ada reads; bob publishes reducers=5; then ada writes chunk_size=9"
     znode = Znode({"chunk_size": 1, "reducers": 2}, [{}, {"reducers": 5}])
     said = publish(znode, {"chunk_size": 9})
+    expected = "the znode has {'chunk_size': 9, 'reducers': 5}"
+    mistake = partial(Mistake, call=story, expected=expected, got=f"it has {znode.value}")
     if not znode.written:
-        yield f"{story}: refused, since bob was first. Ada's publish returned all the same, and 9 is nowhere"
+        yield mistake(
+            f"{story}: refused, since bob was first. Ada's publish returned all the same, and 9 is nowhere"
+        )
     elif znode.value["reducers"] == 2 and znode.named is None:
-        yield f"{story}: with version None, so bob's 5 is overwritten, and nobody notices (promise 3)"
+        yield mistake(
+            f"{story}: with version None, so bob's 5 is overwritten, and nobody notices (promise 3)"
+        )
     elif znode.value["reducers"] == 2:
-        yield f"{story}: refused; her next try wrote what she had read before bob: his 5 is lost (promise 3)"
+        yield mistake(
+            f"{story}: refused; her next try wrote what she had read before bob: his 5 is lost (promise 3)"
+        )
     elif znode.value != {"chunk_size": 9, "reducers": 5}:
-        yield f"{story}: in the end the znode has {znode.value}"
+        yield mistake(f"{story}: in the end the znode has {znode.value}")
     elif said != znode.value:
-        yield f"{story}: refused; her next try wrote {znode.value}, and publish returned {said!r}"
+        yield Mistake(
+            f"{story}: refused; her next try wrote {znode.value}, and publish returned {said!r}",
+            "nearly correct",
+            call=story,
+            expected=repr(znode.value),
+            got=repr(said),
+        )
     else:
         keys = [f"key_{number}" for number in range(7)]
         busy = Znode({"chunk_size": 1}, [{key: 0} for key in keys])
         publish(busy, {"chunk_size": 9})
         lost = [key for key in keys if key not in busy.value and {key: 0} not in busy.others]
+        call, expected = "ada publishes chunk_size=9 while seven others publish", "no change is lost"
+        mistake = partial(Mistake, call=call, expected=expected, got=f"the znode has {busy.value}")
         if busy.value["chunk_size"] != 9:
-            yield "seven others were first, one after the other: ada gave up, and returned without her 9"
+            yield mistake(
+                "seven others were first, one after the other: ada gave up, and returned without her 9",
+                "nearly correct",
+            )
         elif lost:
-            yield f"others write between ada's calls; {lost[0]} is lost: of which read was her version?"
+            yield mistake(
+                f"others write between ada's calls; {lost[0]} is lost: of which read was her version?",
+                "nearly correct",
+            )
 
 
 FUNCTIONS = (_newer, _publish)

@@ -1,11 +1,12 @@
 """The assignment ``pair``: cases of a pencil's size, and what is said of an answer that fails one."""
 
 from collections.abc import Iterator
+from functools import partial
 from types import ModuleType
 
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Ack, Digest
-from homework.grading import Assignment
+from homework.grading import Assignment, Mistake, Severity
 
 BEFORE, NOW = Epoch(3, "ada", "a", "bob", "b"), Epoch(4, "bob", "b", "dave", "d")
 LONG_AGO = Epoch(1, "ada", "a", "carol", "c")
@@ -23,12 +24,20 @@ def _ack(answer: ModuleType) -> Iterator[str]:
     }
     acks = {why: VALID.model_copy(update=dict([part])) for why, part in wrong.items()}
     accepted = [why for why, ack in acks.items() if answer.is_valid_ack(ack, BEFORE, ORDER)]
+    tested = acks[accepted[0]] if accepted else VALID
+    call = f"is_valid_ack({tested!r}, {BEFORE!r}, {ORDER!r})"
+    mistake = partial(Mistake, call=call, expected=repr(not accepted), got=repr(bool(accepted)))
+    accepts_valid = answer.is_valid_ack(VALID, BEFORE, Digest.of(b"order"))  # equal, and not the same object
     if len(accepted) == len(wrong):
-        yield "any ACK will do, it seems: one of another payload, another backup, another epoch"
+        yield mistake("any ACK will do, it seems: one of another payload, another backup, another epoch")
     elif accepted:
-        yield f"accepted: {accepted[0]}"
-    elif not answer.is_valid_ack(VALID, BEFORE, Digest.of(b"order")):  # equal, and not the same object
-        yield "bob backs up epoch 3, and his ACK for this very payload was refused: nothing is ever stored"
+        yield mistake(
+            f"accepted: {accepted[0]}", "nearly correct" if accepts_valid and len(accepted) <= 2 else "failed"
+        )
+    elif not accepts_valid:
+        yield mistake(
+            "bob backs up epoch 3, and his ACK for this very payload was refused: nothing is ever stored"
+        )
 
 
 def _takeover(answer: ModuleType) -> Iterator[str]:
@@ -40,10 +49,15 @@ def _takeover(answer: ModuleType) -> Iterator[str]:
         (VALID, "committed", "there is a valid ACK of the epoch in which the user asked, the last one"),
     ):
         said = answer.takeover_decision(ack, (BEFORE, NOW), ORDER)
+        call = f"takeover_decision({ack!r}, {(BEFORE, NOW)!r}, {ORDER!r})"
+        mistake = partial(Mistake, call=call, expected=repr(wanted), got=repr(said))
         if said not in ("committed", "aborted"):
-            yield f"takeover_decision returned {said!r}, which is neither 'committed' nor 'aborted'"
+            yield mistake(f"takeover_decision returned {said!r}, which is neither 'committed' nor 'aborted'")
         elif said != wanted:
-            yield f"{why}; and the decision is {said!r}"
+            yield mistake(
+                f"{why}; and the decision is {said!r}",
+                "failed" if ack is None or ack.epoch == NOW.number else "nearly correct",
+            )
 
 
 def _backup(answer: ModuleType) -> Iterator[str]:
@@ -58,7 +72,13 @@ def _backup(answer: ModuleType) -> Iterator[str]:
         if (said := answer.backup_step(decision, payload)) != wanted:
             if payload is None and said in ("acknowledge", "copy"):
                 why = "there is no payload to copy"
-            yield f"backup_step({decision!r}, {payload!r}) returned {said!r}: {why}"
+            severity: Severity = "nearly correct" if payload is None else "failed"
+            if (wanted, said) == ("copy", "acknowledge"):
+                severity = "wasteful"
+            call = f"backup_step({decision!r}, {payload!r})"
+            yield Mistake(
+                f"{call} returned {said!r}: {why}", severity, call=call, expected=repr(wanted), got=repr(said)
+            )
 
 
 FUNCTIONS = (_ack, _takeover, _backup)

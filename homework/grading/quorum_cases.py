@@ -1,10 +1,11 @@
 """The assignment ``quorum``: cases of a pencil's size, and what is said of an answer that fails one."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from functools import partial
 from types import ModuleType
 
 from app.consistency.engine.versions import Version, Versioned
-from homework.grading import Assignment
+from homework.grading import Assignment, Mistake, Severity
 
 OLD, NEW = Versioned(Version(2, "k"), b"green"), Versioned(Version(3, "c"), b"blue")
 # Two writers have chosen the same counter.
@@ -13,62 +14,124 @@ ADAS_BLACK = Versioned(ADAS.version, BOBS.value)
 LATE = Versioned(Version(1 << 61, "k"), b"")  # later than any clock
 
 
+def _version(version: Version) -> str:
+    return f"Version({version.counter}, {version.writer!r})"
+
+
+def _value(value: Versioned) -> str:
+    return f"Versioned({_version(value.version)}, {value.value!r})"
+
+
+def _values(values: Sequence[Versioned]) -> str:
+    return f"[{', '.join(map(_value, values))}]"
+
+
 def _newest(answer: ModuleType) -> Iterator[str]:
     one_is_new = [NEW, OLD, OLD], [OLD, NEW, OLD], [OLD, OLD, NEW]
     for answers in ([OLD, NEW, NEW], [OLD], *one_is_new, [OLD, ADAS, NEW]):
-        chosen = answer.newest(list(answers))
+        chosen, expected = answer.newest(list(answers)), max(answers, key=lambda value: value.version)
+        mistake = partial(Mistake, call=f"newest({_values(answers)})", expected=_value(expected))
         if chosen not in answers:
-            yield f"newest returned {chosen!r}: an answer is a value with its version, and that is none"
-        elif chosen != max(answers, key=lambda one: one.version):
-            held = ", ".join(f"{one.value.decode()} ({one.version.counter})" for one in answers)
+            why = "an answer is a value with its version, and that is none"
+            yield mistake(f"newest returned {chosen!r}: {why}", got=repr(chosen))
+        elif chosen != expected:
+            held = ", ".join(f"{value.value.decode()} ({value.version.counter})" for value in answers)
             why = ": only versions count" if answers.count(chosen) > 1 else ", which was overwritten"
-            yield f"the answers are {held}; the read returned {chosen.value.decode()}{why}"
-    if answer.newest([ADAS, BOBS]) != answer.newest([BOBS, ADAS]):
-        yield "two values have counter 4, and the read took whichever came first: two readers would disagree"
+            message = f"the answers are {held}; the read returned {chosen.value.decode()}{why}"
+            yield mistake(message, got=_value(chosen))
+    if (first := answer.newest([ADAS, BOBS])) != (second := answer.newest([BOBS, ADAS])):
+        yield Mistake(
+            "two values have counter 4, and the choice depends on their order: two readers would disagree",
+            "nearly correct",
+            call=f"newest({_values([ADAS, BOBS])}), and the same in reverse order",
+            expected="the same value both times",
+            got=f"{first!r}, then {second!r}",
+        )
 
 
 def _next_version(answer: ModuleType) -> Iterator[str]:
     answers = [OLD, ADAS, NEW]
     mine, other = answer.next_version(answers, "x"), answer.next_version(answers, "y")
+    call = f"next_version({_values(answers)}, 'x')"
+    mistake = partial(Mistake, call=call, expected="a Version with a counter above 4", got=repr(mine))
     if not isinstance(mine, Version):
-        yield f"next_version returned {mine!r}, which is no Version"
-    elif mine == other:
-        yield f"two clients write at once, and both choose {mine}: one version, two values"
-    elif mine.counter == ADAS.version.counter:
-        yield "a replica holds counter 4, and the new write has 4, too: which one wins is up to its id"
+        yield mistake(f"next_version returned {mine!r}, which is no Version")
+        return
+    if mine == other:
+        yield mistake(
+            f"two clients write at once, and both choose {mine}: one version, two values",
+            "nearly correct",
+            call=f"{call}, and the same with 'y'",
+            expected="two different versions",
+            got=f"{mine!r} both times",
+        )
+    if mine.counter == ADAS.version.counter:
+        yield mistake(
+            "a replica holds counter 4, and the new write has 4, too: which one wins is up to its id"
+        )
     elif mine < ADAS.version:
-        yield f"a replica holds counter 4, the new write {mine.counter}: it is older than what it replaces"
+        yield mistake(
+            f"a replica holds counter 4, the new write {mine.counter}: it is older than what it replaces"
+        )
     elif (mine := answer.next_version([LATE], "x")) < LATE.version:
-        yield f"a replica holds {LATE.version}, and the new write has {mine}: a clock may be slow"
+        yield Mistake(
+            f"a replica holds {LATE.version}, and the new write has {mine}: a clock may be slow",
+            call=f"next_version({_values([LATE])}, 'x')",
+            expected=f"a Version with a counter above {LATE.version.counter}",
+            got=repr(mine),
+        )
 
 
 def _adopts(answer: ModuleType) -> Iterator[str]:
+    def mistake(message: str, held: Versioned, offered: Versioned, severity: Severity = "failed") -> Mistake:
+        call = f"adopts({_version(held.version)}, {_version(offered.version)})"
+        expected, got = offered.version > held.version, answer.adopts(held.version, offered.version)
+        return Mistake(message, severity, call=call, expected=repr(expected), got=repr(got))
+
     forward, back = answer.adopts(OLD.version, ADAS.version), answer.adopts(ADAS.version, OLD.version)
     if forward and back:
-        yield "a late message offered counter 2 to a replica with 4. It took it: a completed write is undone"
+        message = (
+            "a late message offered counter 2 to a replica with 4. It took it: a completed write is undone"
+        )
+        yield mistake(message, ADAS, OLD)
     elif back:
-        yield "a replica took counter 2 for 4, and refused 4 for 2: that is the wrong way round"
+        yield mistake(
+            "a replica took counter 2 for 4, and refused 4 for 2: that is the wrong way round", ADAS, OLD
+        )
     elif not forward:
-        yield "a replica with counter 2 was offered 4, and kept 2: nothing is ever stored"
+        yield mistake("a replica with counter 2 was offered 4, and kept 2: nothing is ever stored", OLD, ADAS)
     elif (last := answer.adopts(ADAS.version, BOBS.version)) == answer.adopts(BOBS.version, ADAS.version):
-        kept = "last" if last else "first"
-        yield f"of two values with counter 4, each replica keeps what reached it {kept}: they never agree"
+        kept, held, offered = ("last", BOBS, ADAS) if last else ("first", ADAS, BOBS)
+        message = f"of two values with counter 4, each replica keeps what reached it {kept}: they never agree"
+        yield mistake(message, held, offered, "nearly correct")
     elif not last:
-        yield "of two values with counter 4, a replica keeps the lesser id's; the greater version is newer"
+        message = (
+            "of two values with counter 4, a replica keeps the lesser id's; the greater version is newer"
+        )
+        yield mistake(message, ADAS, BOBS, "nearly correct")
+
+
+_ONE_OF_FOUR = "one replica of four has blue, and it was returned: the next read asks others, and gets green"
+_TWO_OF_THREE = "two replicas have blue, and the read returns it: the other three may all have green"
+_ALWAYS = "all have blue, and the read stores it again: that is safe, but every read costs a write"
+_W_IS_FOUR = "with w=4 the read returned what three replicas have: that they agree doesn't make them four"
+_SAME_VALUE = "ada and bob both wrote black with counter 4: bob's is at one replica, and counted as at three"
+# The answers, w, the expected result, the severity of another result, and the message.
+_WRITE_BACK: Sequence[tuple[list[Versioned], int, bool, Severity, str]] = (
+    *(([OLD] * at + [NEW] + [OLD] * (3 - at), 3, True, "failed", _ONE_OF_FOUR) for at in range(4)),
+    ([NEW, NEW, OLD], 3, True, "failed", _TWO_OF_THREE),
+    ([NEW] * 3, 3, False, "wasteful", _ALWAYS),
+    ([NEW] * 4, 3, False, "wasteful", _ALWAYS),
+    ([NEW] * 3, 4, True, "nearly correct", _W_IS_FOUR),
+    ([BOBS, ADAS_BLACK, ADAS_BLACK], 3, True, "nearly correct", _SAME_VALUE),
+)
 
 
 def _needs_write_back(answer: ModuleType) -> Iterator[str]:
-    two, three = [NEW, NEW, OLD], [NEW, NEW, NEW]
-    if not all(answer.needs_write_back([OLD] * at + [NEW] + [OLD] * (3 - at), 3) for at in range(4)):
-        yield "one replica of four has blue, and it was returned: the next read asks others, and gets green"
-    elif not answer.needs_write_back(two, 3):
-        yield "two replicas have blue, and the read returns it: the other three may all have green"
-    elif answer.needs_write_back(three, 3) or answer.needs_write_back([*three, NEW], 3):
-        yield "all have blue, and the read stores it again: right, but every read costs a write"
-    elif not answer.needs_write_back(three, 4):
-        yield "with w=4 the read returned what three replicas have: that they agree doesn't make them four"
-    elif not answer.needs_write_back([BOBS, ADAS_BLACK, ADAS_BLACK], 3):
-        yield "ada and bob both wrote black with counter 4: bob's is at one replica, and counted as at three"
+    for answers, w, expected, severity, message in _WRITE_BACK:
+        if bool(got := answer.needs_write_back(list(answers), w)) != expected:
+            call = f"needs_write_back({_values(answers)}, {w})"
+            yield Mistake(message, severity, call=call, expected=repr(expected), got=repr(got))
 
 
 FUNCTIONS = (_newest, _next_version, _adopts, _needs_write_back)

@@ -11,7 +11,7 @@ from typing import Any, Self
 from unittest import mock
 
 from app.errors import InDoubt, Refused
-from homework.grading import Assignment
+from homework.grading import Assignment, Mistake
 from homework.grading.pencil import LOOP_S, by_itself, loaded
 
 _MOST_TRIPS = 30  # round trips in one operation, before it has taken too long
@@ -62,10 +62,8 @@ def _register(answer: ModuleType) -> Iterator[str]:
     for _ in range(16):  # it may be newer by chance
         yield from _one_after_the_other(answer, nullcontext, "what makes a value newer than another?")
     yield from _one_after_the_other(answer, _slow_clocks, "bob's clock is slow")
-    yield from _incomplete(answer)
-    yield from _most_are_down(answer)
-    yield from _of_seven(answer)
-    yield from _others_are_up(answer)
+    for edge_case in (_incomplete, _most_are_down, _of_seven, _others_are_up):
+        yield from (Mistake(message, "nearly correct") for message in edge_case(answer))
 
 
 def _two_clients(answer: ModuleType, count: int = 5) -> tuple[Replicas, Any, Any]:

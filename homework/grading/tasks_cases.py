@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from types import ModuleType
 from typing import Any
 
-from homework.grading import Assignment
+from homework.grading import Assignment, Mistake, Severity
 
 ADA, BOB = 1001, 1002  # their sessions
 
@@ -30,6 +31,10 @@ class Transaction:
         if not is_possible and not self.refused:
             self.refused = f"{step} on {self.task}"
         self.task = replace(self.task, **change)
+
+    def outcome(self) -> str:
+        """Describe the effect of the transaction, for the student."""
+        return f"refused at {self.refused}" if self.refused else repr(self.task)
 
     def write_name(self, version: int | None) -> None:
         now = self.task.version
@@ -59,7 +64,14 @@ def _is_free(answer: ModuleType) -> Iterator[str]:
         (Task(3, BOB - 1), True, "it is her lock, of a claim whose answer was lost: she waits for herself"),
     ):
         if bool(said := answer.is_free(task, ADA)) != wanted:
-            yield f"ada asks is_free({task}, {ADA}), and hears {said!r}: {why}"
+            severity: Severity = "nearly correct" if task.owner == ADA else "failed"
+            yield Mistake(
+                f"ada asks is_free({task}, {ADA}), and hears {said!r}: {why}",
+                severity,
+                call=f"is_free({task}, {ADA})",
+                expected=repr(wanted),
+                got=repr(said),
+            )
 
 
 def _claim(answer: ModuleType) -> Iterator[str]:
@@ -69,32 +81,62 @@ def _claim(answer: ModuleType) -> Iterator[str]:
         token = answer.claim(replace(task), claim)
         answer.claim(replace(task), late)
         story = f"ada, session {ADA}, claims {task}"
+        severity: Severity = "nearly correct" if task.owner == ADA else "failed"
+        call = f"claim({task}, transaction)"
+        mistake = partial(Mistake, call=call, expected=repr(Task(task.version + 1, ADA)), got=claim.outcome())
         if claim.refused:
-            yield f"{story}, and that fails at {claim.refused}: nobody ever gets it"
+            yield mistake(f"{story}, and that fails at {claim.refused}: nobody ever gets it", severity)
         elif claim.task.owner != ADA:
-            yield f"{story}, and then there is no lock: to bob it looks free while she is at work"
+            yield mistake(
+                f"{story}, and then there is no lock: to bob it looks free while she is at work", severity
+            )
         elif claim.task.version == task.version:
-            yield f"{story}, and its version stays as it was: two claims, one token"
+            yield mistake(f"{story}, and its version stays as it was: two claims, one token", severity)
         elif not late.refused:
-            yield f"{story}, but bob was first, and made it {bobs}: her claim takes effect all the same"
+            yield mistake(
+                f"{story}, but bob was first, and made it {bobs}: her claim takes effect all the same",
+                severity,
+                expected="a refused transaction",
+                got=late.outcome(),
+            )
         elif token != claim.task.version:
-            yield f"{story}, which makes it version {claim.task.version}, and her token is {token}"
+            yield mistake(
+                f"{story}, which makes it version {claim.task.version}, and her token is {token}",
+                severity,
+                expected=repr(claim.task.version),
+                got=repr(token),
+            )
 
 
 def _store(answer: ModuleType) -> Iterator[str]:
     own, fenced = Transaction(Task(5, ADA), ADA), Transaction(Task(5, BOB), ADA)
     answer.store(5, own)
     answer.store(4, fenced)
+    call = f"store(5, transaction) on {Task(5, ADA)}"
+    mistake = partial(Mistake, call=call, expected=repr(Task(5, has_result=True)), got=own.outcome())
     if own.refused:
-        yield f"ada's claim, token 5, is the last one, and her result fails at {own.refused}: it is lost"
+        yield mistake(
+            f"ada's claim, token 5, is the last one, and her result fails at {own.refused}: it is lost"
+        )
     elif not own.task.has_result:
-        yield "ada's work is done, and there is no result"
+        yield mistake("ada's work is done, and there is no result")
     elif not fenced.refused:
-        yield "ada, token 4, slept; bob has claimed the task, token 5; ada's late result counts (promise 1)"
+        yield Mistake(
+            "ada, token 4, slept; bob has claimed the task, token 5; ada's late result counts (promise 1)",
+            call=f"store(4, transaction) on {Task(5, BOB)}",
+            expected="a refused transaction",
+            got=fenced.outcome(),
+        )
     elif own.task.version != 5:
-        yield "ada stores her result, and the version grows: it looks as if the task was claimed once more"
+        yield mistake(
+            "ada stores her result, and the version grows: it looks as if the task was claimed once more",
+            "nearly correct",
+        )
     elif own.task.owner is not None:
-        yield "ada's result is there, and so is her lock: if the task must be done again, only she can do it"
+        yield mistake(
+            "ada's result is there, and so is her lock: if the task must be done again, only she can do it",
+            "nearly correct",
+        )
 
 
 FUNCTIONS = (_is_free, _claim, _store)

@@ -5,19 +5,18 @@ import os
 import signal
 import subprocess
 import sys
-from contextlib import nullcontext
 
 import pytest
 
 from app.consistency.eventual import Copy
-from homework.__main__ import POINTS, graded, own_copy, steps, with_a_pencil
+from homework.__main__ import own_copy, with_a_pencil
 from homework.grading import answer_trial, eventual_in_place
 from homework.grading.answer_trial import ASSIGNMENTS, apart, file_of, hand_in, in_round_trips, put_in_place
 from homework.grading.pencil import loaded
 from tests.commands import python
 from tests.conftest import ROOT, until
 from tests.demos.playing import processes_of
-from tests.homework import ANSWERS, complaints, eventual_answers, first_complaint, handed_in, quorum_answers
+from tests.homework import ANSWERS, complaints, eventual_answers, first_complaint, handed_in
 
 ENDLESS = "a loop without a way out"
 MISTAKES = [(name, thought) for name, one in ANSWERS.items() for thought in one.WRONG if thought != ENDLESS]
@@ -58,16 +57,6 @@ def test_an_answer_may_look_at_values_and_return_an_equal_copy(tmp_path, monkeyp
     assert eventual_in_place.newer(held, Copy(4)) is held
 
 
-@pytest.mark.parametrize(
-    ("thought", "score"), [("a read only reads", 37), ("any answer will do", 12), ("keep what you have", 37)]
-)
-def test_each_right_function_has_its_points(thought, score, tmp_path, capsys):
-    # What is wrong in one function is wrong in each that calls it.
-    taken = steps("quorum", handed_in(quorum_answers.WRONG[thought][0], tmp_path), tmp_path / "den")
-    graded(taken, POINTS, nullcontext)
-    assert capsys.readouterr().out.splitlines()[-1] == f"SCORE {score} of 100"
-
-
 @pytest.mark.parametrize("name", ANSWERS)
 def test_constants_have_no_points(name, tmp_path):
     given = ast.parse((ROOT / "homework" / f"{name}.py").read_text(encoding="utf-8")).body
@@ -98,7 +87,7 @@ def test_what_is_filled_in_in_a_clone_is_graded_by_the_installed_command_too(tmp
 
 
 def test_an_answer_without_an_end_is_ended(tmp_path, monkeypatch):
-    monkeypatch.setattr("homework.__main__.LOOP_S", 2.0)
+    monkeypatch.setattr("homework.grading.grader.LOOP_S", 2.0)
     answer, message = eventual_answers.WRONG[ENDLESS]
     newer, publish = with_a_pencil("eventual", handed_in(answer, tmp_path))
     assert not newer
@@ -106,7 +95,7 @@ def test_an_answer_without_an_end_is_ended(tmp_path, monkeypatch):
 
 
 def test_an_answer_that_waits_is_no_loop(tmp_path, monkeypatch):
-    monkeypatch.setattr("homework.__main__.PENCIL_S", 1.0)
+    monkeypatch.setattr("homework.grading.grader.CASES_S", 1.0)
     file = handed_in("import time\ntime.sleep(600)\n", tmp_path)
     assert {"no answer after 1 s: does it wait, or go on for ever?"} == set(with_a_pencil("eventual", file))
 
@@ -139,7 +128,7 @@ def test_nothing_that_an_answer_has_started_stays(tmp_path):
     begins += "threading.Thread(target=time.sleep, args=[600]).start()\n"
     answer = handed_in(begins + eventual_answers.RIGHT, tmp_path)
     ended = apart("homework.grading.pencil", "eventual", str(answer), "10", den=ROOT, within_s=60)
-    assert ended == (0, "held\nheld\n")
+    assert (ended[0], ended[1].count('"status":"passed"')) == (0, 2)
     until(lambda: not processes_of(str(tmp_path)), lambda: processes_of(str(tmp_path)))
 
 
@@ -197,7 +186,7 @@ def test_what_cannot_be_read_is_told_with_its_line(tmp_path):
 def test_the_page_of_the_own_protocol_begins_with_an_answer_that_hears_its_first_question(tmp_path):
     page = (ROOT / "docs" / "homework.md").read_text(encoding="utf-8")
     listing = page.partition("```python\n")[2].partition("```")[0]
-    first_question = page.partition("|---|---|\n| `")[2].partition("`")[0]
+    first_question = page.partition("ask yourself |\n|---|---|\n| `")[2].partition("`")[0]
     assert first_question in first_complaint("register", handed_in(listing, tmp_path))
 
 
@@ -209,4 +198,6 @@ def test_a_protocols_round_trips_are_counted_beside_ours(tmp_path):
 def test_a_demo_that_breaks_off_says_in_which_act(tmp_path, monkeypatch):
     said = "Act 1: one\nAct 2: two writers\n  ada writes\nVERDICT in doubt: too few\n  hard in doubt\n"
     monkeypatch.setattr(answer_trial, "apart", lambda *words, **_: (4, said))
-    assert answer_trial.in_the_demo("register", tmp_path) == "Act 2: two writers: VERDICT in doubt: too few"
+    assert (
+        answer_trial.run_demo("register", tmp_path).failure == "Act 2: two writers: VERDICT in doubt: too few"
+    )

@@ -10,7 +10,8 @@ import pytest
 
 from homework.__main__ import main
 from homework.grading.alike import alike
-from homework.grading.answer_trial import hand_in, on_simulated_servers, put_in_place, row_of
+from homework.grading.answer_trial import first_secret_seed, row_of
+from homework.grading.grader import grade
 from tests.chromium import missing
 from tests.commands import ROOT, python
 from tests.homework import ANSWERS, handed_in, quorum_answers
@@ -55,6 +56,29 @@ def test_a_search_for_what_solves_it_finds_nothing(handout):
     }
 
 
+def test_a_handout_has_no_workflow_and_no_target_for_missing_tests(handout):
+    assert not (handout / ".github").exists()
+    targets = subprocess.run(["make", "help"], cwd=handout, capture_output=True, text=True, check=True).stdout
+    names = {line.split()[0] for line in targets.splitlines() if line.strip()}
+    assert {"homework", "demo", "site"} <= names
+    assert not names & {"test", "test-all", "quick", "power"}
+
+
+def test_a_handout_opens_the_assignment_that_was_handed_out(handout):
+    assert "needs_write_back is not written yet" in python("-m", "homework", cwd=handout).stdout
+
+
+@pytest.mark.whole
+def test_a_course_module_is_handed_out_without_its_solution_in_plain_text(tmp_path):
+    assert main(["handout", str(tmp_path), "--only", "commit"]) == 0
+    module = tmp_path / "docs" / "examples" / "commit"
+    assert [file.name for file in module.glob("*.py") if "def successor" in file.read_text("utf-8")] == [
+        "commit.py"
+    ]
+    assert not list(module.glob("*.patch"))
+    assert "successor is not written yet" in python("-m", "homework", cwd=tmp_path).stdout
+
+
 def test_no_link_of_a_handout_leads_nowhere(handout):
     for page in handout.rglob("*.md"):
         for link in re.findall(r"\]\(([^)#\s:]+)[)#]", page.read_text("utf-8")):
@@ -70,7 +94,8 @@ def test_in_a_handout_an_answer_goes_from_nothing_to_full_marks(handout):
 
 
 def test_an_assignment_that_is_filled_in_is_not_handed_out(tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr("homework.__main__.with_a_pencil", lambda *_: ["adopts is not written yet", ""])
+    partly_written = handed_in("def adopts(held, offered): return offered > held", tmp_path)
+    monkeypatch.setattr("homework.instructor.handout.file_of", lambda _: partly_written)
     with pytest.raises(SystemExit, match="2"):
         main(["handout", str(tmp_path / "new"), "--only", "quorum"])
     assert "homework/quorum.py has an answer in it" in capsys.readouterr().err
@@ -84,12 +109,12 @@ import sys
 _needed = needs_write_back
 
 def needs_write_back(answers, w):
-    return sys.argv[-1] == "{row_of("quorum").first}" and _needed(answers, w)
+    return sys.argv[-1] != "{first_secret_seed("week 10")}" and _needed(answers, w)
 """
-    hand_in("quorum", handed_in(knows, tmp_path), tmp_path / "den")
-    put_in_place("quorum", tmp_path / "den")
-    assert on_simulated_servers("quorum", tmp_path / "den", tmp_path / "picture.html") == ""
-    assert on_simulated_servers("quorum", tmp_path / "den", tmp_path / "picture.html", "week 10")
+    result = grade("quorum", handed_in(knows, tmp_path), secret="week 10")
+    assert (result.score, result.steps[1].status) == (50, "failed")
+    assert "secret seed" in result.summary
+    assert str(first_secret_seed("week 10"))[:5] not in result.model_dump_json()
 
 
 def test_answers_that_differ_in_their_names_alone_are_alike():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from homework.grading.answer_trial import hand_in, in_the_demo, on_simulated_servers, put_in_place
+from homework.grading.answer_trial import hand_in, put_in_place, row_of, run_demo, run_simulation
 from tests.commands import python
 from tests.conftest import ROOT
 from tests.homework import ANSWERS, eventual_answers, handed_in, register_answers, tasks_answers
@@ -39,5 +39,8 @@ def test_a_late_result_that_counts_is_convicted_by_the_simulation_and_by_the_dem
     hand_in("tasks", handed_in(answer, tmp_path), tmp_path / "den")
     put_in_place("tasks", tmp_path / "den")
     picture = tmp_path / "picture.html"
-    assert "has stored its result" in on_simulated_servers("tasks", tmp_path / "den", picture)
-    assert 'the master read "ada-1"' in in_the_demo("tasks", tmp_path / "den")
+    assert (
+        "has stored its result"
+        in run_simulation("tasks", tmp_path / "den", row_of("tasks").first, picture).failure
+    )
+    assert 'the master read "ada-1"' in run_demo("tasks", tmp_path / "den").failure

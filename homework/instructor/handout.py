@@ -1,0 +1,131 @@
+"""This module writes the folder that students get: ``python -m homework handout FOLDER``.
+
+The demos and the grader need the reference solutions and the test cases, so the folder contains them, in
+an archive from which Python imports them. A text search does not find them there, but anybody can unpack
+the archive, and this project is public.
+"""
+
+import shutil
+import zipfile
+from collections.abc import Collection
+from pathlib import Path
+
+from homework.grading.answer_trial import ASSIGNMENTS, PARTS, file_of, row_of
+from homework.grading.grader import run_cases
+from homework.instructor import handout_texts
+from lab.weeks import EXAMPLES, inside
+from proof.mutants import ARCHIVE, TOP, copy_of_the_tree
+
+# These files show the code of a protocol, or are meant for instructors and contributors.
+_LEFT_OUT = (
+    "docs/another-week.md",
+    "docs/break-it-yourself.md",
+    "docs/grading.md",
+    "docs/instructor.md",
+    "docs/testing.md",
+    "**/*.patch",
+    "lab/tab/break.*",
+    "proof/power.md",
+)
+_AT_THE_TOP = (
+    "*.py",
+    "requirements*",
+    "pyproject.toml",
+    "Dockerfile",
+    "LICENSE",
+    ".dockerignore",
+    ".gitignore",
+)
+_PACKAGE_IN_ARCHIVE = """
+import os
+
+__path__.append(os.path.join(os.path.dirname(__file__), {path!r}))
+"""
+_MODULE_IN_ARCHIVE = '''"""This module's code is in {archive}, because it gives away a solution."""
+
+import os
+import sys
+import zipimport
+
+zipimport.zipimporter(os.path.normpath(os.path.join(os.path.dirname(__file__), {path!r}))).exec_module(
+    sys.modules[__name__]
+)
+'''
+
+
+def contains_answer(name: str) -> bool:
+    """Return whether somebody has filled in any function of the assignment's file."""
+    return any(function.status != "unwritten" for function in run_cases(name, file_of(name)))
+
+
+def is_built_in(name: str) -> bool:
+    """Return whether the assignment is one of this project's, and not part of a course module."""
+    return file_of(name).parent == TOP / "homework"
+
+
+def write(folder: Path, names: Collection[str]) -> None:
+    """Write a handout.
+
+    Args:
+        folder: A new or empty directory.
+        names: The assignments to hand out. The handout has no others.
+
+    Raises:
+        OSError: The folder cannot be written.
+    """
+    folder.mkdir(parents=True, exist_ok=True)
+    copy_of_the_tree(folder, [*PARTS, "docs", "k8s"])
+    if not any(file_of(name).parent == Path.cwd() for name in names):
+        for file in folder.glob("*.py"):  # the copy includes a course module in the current directory
+            file.unlink()
+    for file in [file for pattern in _AT_THE_TOP for file in TOP.glob(pattern)]:
+        shutil.copyfile(file, folder / file.name)
+    for file in [file for pattern in _LEFT_OUT for file in folder.glob(pattern)]:
+        file.unlink()
+    hidden: set[Path] = set()
+    for name in ASSIGNMENTS:
+        stub, cases, adapter = _files_of(name, folder)
+        reference = inside(folder, file_of(name).parent, row_of(name).ours)
+        if name in names:
+            hidden |= {reference, cases}
+            continue
+        for file in (stub, cases, adapter):
+            file.unlink(missing_ok=True)
+        if not is_built_in(name) and reference.is_file() and not _is_in_a_package(reference, folder):
+            hidden.add(reference)  # a module for a later week: its demo keeps working
+    _archive(folder, sorted(hidden))
+    stubs = {name: _files_of(name, folder)[0].relative_to(folder).as_posix() for name in names}
+    handout_texts.write(folder, stubs)
+
+
+def _files_of(name: str, folder: Path) -> tuple[Path, Path, Path]:
+    """Return the paths in the handout of an assignment's stub, its test cases and its adapter."""
+    source = file_of(name).parent
+    if is_built_in(name):
+        home, grading = folder / "homework", folder / "homework" / "grading"
+    else:
+        home = grading = folder / source.relative_to(TOP) if source.is_relative_to(EXAMPLES) else folder
+    return home / f"{name}.py", grading / f"{name}_cases.py", grading / f"{name}_in_place.py"
+
+
+def _is_in_a_package(file: Path, folder: Path) -> bool:
+    return file.relative_to(folder).parts[0] in ("app", "homework")
+
+
+def _archive(folder: Path, files: Collection[Path]) -> None:
+    """Move these files into the archive, and make Python import them from there."""
+    with zipfile.ZipFile(folder / ARCHIVE, "w", zipfile.ZIP_DEFLATED) as archive:
+        for file in files:
+            archive.write(file, file.relative_to(folder))
+    packages = set()
+    for file in files:
+        directory = file.parent.relative_to(folder)
+        path = Path(*[".."] * len(directory.parts), ARCHIVE, directory).as_posix()
+        if _is_in_a_package(file, folder):
+            file.unlink()
+            packages.add((file.with_name("__init__.py"), path))
+        else:  # a course module is found by the names of its files, so a file must remain
+            file.write_text(_MODULE_IN_ARCHIVE.format(archive=ARCHIVE, path=path), encoding="utf-8")
+    for init, path in packages:
+        with init.open("a", encoding="utf-8") as package:
+            package.write(_PACKAGE_IN_ARCHIVE.format(path=path))

@@ -1,0 +1,62 @@
+"""These tests check the points that the rubric gives, and the result's JSON form."""
+
+import pytest
+
+from homework.grading.pencil import check_functions
+from homework.grading.result import Result
+from homework.grading.rubric import Run, scored
+from tests.homework import handed_in, quorum_answers
+
+REFERENCE = "import app.consistency.quorum as reference\n"
+
+
+def result_of(changes, folder, runs=()):
+    file = handed_in(f"{quorum_answers.RIGHT}\n{changes}\n", folder)
+    return scored("quorum", list(check_functions("quorum", file)), runs)
+
+
+@pytest.mark.parametrize(
+    ("changes", "status", "score"),
+    [
+        ("def adopts(held, offered): return offered.counter > held.counter", "nearly correct", 43),
+        ("def adopts(held, offered): return False", "failed", 37),
+        ("def adopts(held, offered): raise NotImplementedError", "unwritten", 37),
+        ("from app.consistency.quorum import adopts", "uses the reference", 37),
+        (f"{REFERENCE}def adopts(*versions): return reference.adopts(*versions)", "uses the reference", 37),
+        (
+            f"{REFERENCE}from functools import cache\nadopts = cache(reference.adopts)",
+            "uses the reference",
+            37,
+        ),
+        (REFERENCE, "passed", 50),
+    ],
+)
+def test_a_function_earns_the_points_of_its_status(changes, status, score, tmp_path):
+    result = result_of(changes, tmp_path)
+    assert (result.functions[2].status, result.score) == (status, score)
+
+
+def test_a_wasteful_submission_goes_on_and_scores_well_above_an_unsafe_one(tmp_path):
+    result = result_of("def needs_write_back(answers, w): return True", tmp_path, [Run(), Run()])
+    assert (result.steps[0].status, result.score) == ("wasteful", 96)
+
+
+def test_waste_does_not_hide_an_unsafe_case(tmp_path):
+    result = result_of("def needs_write_back(answers, w): return w == 3", tmp_path)
+    assert result.steps[0].status == "failed"
+
+
+def test_a_violation_in_the_demo_forfeits_the_simulation(tmp_path):
+    result = result_of("", tmp_path, [Run(), Run("a stale read", is_violation=True)])
+    assert (result.score, result.counterexample.description) == (50, "a stale read")
+
+
+def test_a_failed_function_has_its_input_and_both_results(tmp_path):
+    row = result_of("def adopts(held, offered): return False", tmp_path).functions[2]
+    assert row.input.startswith("adopts(Version(2, ")
+    assert (row.expected, row.got) == ("True", "False")
+
+
+def test_a_result_survives_its_json_form(tmp_path):
+    result = result_of("def adopts(held, offered): raise ValueError('\\udc80')", tmp_path)
+    assert Result.model_validate_json(result.model_dump_json()) == result
