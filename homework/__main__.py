@@ -33,7 +33,7 @@ _PICTURE = Path("homework-results.html")
 
 def main(argv: Sequence[str]) -> int:
     if argv[:1] == ["collect"]:
-        from homework.grading import collect  # it alone needs Docker's library
+        from homework.instructor import collect  # it alone needs Docker's library
 
         return collect.main(argv[1:], PROGRAM)
     if argv[:1] == ["handout"]:

@@ -1,58 +1,29 @@
-"""Who has handed in what, as the names say that learning platforms give to files and folders."""
+"""This module finds the file to grade among the files that a student submitted."""
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
 from pathlib import Path
 
 from homework.grading.answer_trial import ASSIGNMENTS
 
-# Also as people, browsers and platforms call a copy: "Eventual (1).py", eventual-2.py, eventual.py.txt.
-_ANSWER = rf"(?i:({'|'.join(ASSIGNMENTS)})(?:[\W\d_].*)?\.py(?:\.txt)?)"
-_NAMED = re.compile(rf"(?:.*[\W_])?{_ANSWER}", re.DOTALL)
-_FORMS = [
-    re.compile(form, re.DOTALL)
-    for form in (
-        # Moodle: a folder for each kind of submission, or a file.
-        r"(?P<student>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+_?(?P<file>.*)",
-        # Blackboard: each attempt has a text about it, too.
-        r"(?:.*_)?(?P<student>[^_]+)_attempt_(?P<when>\d{4}(?:-\d\d){5})(?:_(?P<file>.+)|\.txt)",
-        # Canvas: the second number is the file's; and with names hidden.
-        r"(?:(?P<late>LATE)_)?(?P<student>anon_[^_]+)_(?:\d+_(?P<file>.+)|(?:text|link)\.html)",
-        r"(?P<student>.+?)(?:_(?P<late>LATE))?_(?P<number>\d+)_(?:\d+_(?P<file>.+)|(?:text|link)\.html)",
-        # Whoever has named it.
-        rf"(?P<student>.+?)(?:_(?P<number>\d+))?[\W_]+(?P<file>{_ANSWER})",
-    )
-]
-
-
-@dataclass(frozen=True, slots=True)
-class Submission:
-    """A file or a folder, as its name tells of it; "" is what it doesn't tell."""
-
-    student: str
-    number: str = ""  # the student's, on the platform
-    when: str = ""  # year, month, day, hour, minute and second
-    late: str = ""  # or "LATE"
-    file: str = ""  # as the student has called it; a folder has none
-
-
-def submission_of(name: str, is_folder: bool) -> Submission | None:
-    """None for a file that names nobody."""
-    if found := next(filter(None, (form.fullmatch(name) for form in _FORMS)), None):
-        return Submission(**found.groupdict(""))
-    return Submission(name) if is_folder else None
+# People, browsers and platforms rename copies: "Eventual (1).py", eventual-2.py, eventual.py.txt.
+SOLUTION_NAME = rf"(?i:({'|'.join(map(re.escape, ASSIGNMENTS))})(?:[\W\d_].*)?\.py(?:\.txt)?)"
+_SOLUTION_FILE = re.compile(rf"(?:.*[\W_])?{SOLUTION_NAME}", re.DOTALL)
 
 
 def answers_among(files: Iterable[Path]) -> dict[str, list[Path]]:
-    """Of each assignment the file that is its answer, or several that could be.
+    """Return the solution file for each assignment, or several files if they are equally likely.
 
-    One of the very name counts before a copy's, and the outermost before those of a whole project.
+    A file with the assignment's exact name is preferred to a renamed copy. After that, the file in the
+    outermost folder is preferred.
+
+    Args:
+        files: The paths of one student's files.
     """
     ranked: dict[str, dict[tuple[bool, int], list[Path]]] = {name: {} for name in ASSIGNMENTS}
+    by_lower_case = {name.lower(): name for name in ASSIGNMENTS}
     for file in files:
-        if found := _NAMED.fullmatch(file.name):
-            name = found[1].lower()
-            rank = file.name.lower() != f"{name}.py", len(file.parts)
+        if (found := _SOLUTION_FILE.fullmatch(file.name)) and (name := by_lower_case.get(found[1].lower())):
+            rank = file.name.lower() != f"{name.lower()}.py", len(file.parts)
             ranked[name].setdefault(rank, []).append(file)
     return {name: ranks[min(ranks)] for name, ranks in ranked.items() if ranks}

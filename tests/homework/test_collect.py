@@ -1,8 +1,8 @@
-"""A class's answers, graded with one command: some of them do harm, and none of it leaves its container."""
+"""These tests run the ``collect`` command: most with a fake grader, and the slow ones with the real one."""
 
 import csv
-import io
-import tarfile
+import sys
+from contextlib import closing, nullcontext
 from pathlib import Path
 from unittest.mock import MagicMock
 
@@ -10,19 +10,22 @@ import pytest
 from docker.errors import ImageNotFound
 
 from homework.__main__ import main
-from homework.grading import answer_trial, collect
+from homework.grading import answer_trial
 from homework.grading.answer_trial import PARTS, hand_in
-from homework.grading.submissions import answers_among
+from homework.instructor import collect, containers, report
+from homework.instructor.grading import Outcome, progress_line
+from homework.instructor.submissions import Task
 from lab.docker_engine import connect
 from lab.ensemble import UnavailableError
 from proof import mutants
 from proof.mutants import copy_of_the_tree
 from tests.conftest import ROOT
-from tests.homework import ANSWERS, handed_in, quorum_answers
+from tests.homework import handed_in, quorum_answers
+from tests.homework.classes import MOODLE, ONE, TWO, FakeRunner, zipped
 
 RIGHT = quorum_answers.RIGHT
-THOUGHT = "a read only reads"
-# What an answer does before it is a right one, and a part of its row. Without a limit the harm ends, too.
+WRONG = quorum_answers.WRONG["a read only reads"][0]
+# What a solution does before it defines correct functions, and a part of its row. Each ends without a limit.
 HOSTILE = {
     "deletes": (
         "import os, shutil\nshutil.rmtree({folder!r}, ignore_errors=True)\nos.remove(__file__)",
@@ -35,101 +38,133 @@ HOSTILE = {
         "raised BlockingIOError",
     ),
     "loops": ("while True: pass", "it goes on for ever"),
-    "spies": ("open({folder!r} + '/ada/quorum.py').read()", "raised FileNotFoundError"),
+    "spies": ("open({folder!r} + '/right/quorum.py').read()", "raised FileNotFoundError"),
 }
 
 
-def test_a_link_to_anothers_answer_is_not_followed(tmp_path):
-    (tmp_path / "quorum.py").symlink_to(handed_in(RIGHT, tmp_path))
-    files = {Path("quorum.py"): tmp_path / "eventual.py", Path("pair.py"): tmp_path / "quorum.py"}
-    assert collect._complaint_of([tmp_path / "quorum.py"], []).startswith("quorum.py is no plain file")
-    assert [*collect._with_its_modules(files, Path("quorum.py"), "quorum")] == ["answer/quorum.py"]
+@pytest.fixture(autouse=True)
+def in_a_temporary_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.parametrize(
-    ("files", "answers"),
-    [
-        ("quorum.py pair.py", {"pair": ["pair.py"], "quorum": ["quorum.py"]}),
-        ("Quorum.py", {"quorum": ["Quorum.py"]}),
-        ("quorum\u00a0(1).py", {"quorum": ["quorum\u00a0(1).py"]}),
-        ("quorum.py.txt", {"quorum": ["quorum.py.txt"]}),
-        ("4711_ada_quorum-2.py", {"quorum": ["4711_ada_quorum-2.py"]}),
-        ("quorum.py quorum(1).py", {"quorum": ["quorum.py"]}),
-        ("quorum(1).py quorum(2).py", {"quorum": ["quorum(1).py", "quorum(2).py"]}),
-        ("demo_hard_quorum.py homework/quorum.py app/x/quorum.py", {"quorum": ["homework/quorum.py"]}),
-        ("quorums.py quorum.pyc quorum.docx", {}),
-    ],
-)
-def test_an_answer_is_known_by_any_name_that_a_copy_gets(files, answers):
-    found = answers_among(map(Path, files.split(" ")))
-    assert {name: [file.as_posix() for file in those] for name, those in found.items()} == answers
+@pytest.fixture
+def runner(monkeypatch):
+    fake = FakeRunner()
+    Path("grader.py").write_text("version 1", encoding="utf-8")
+    monkeypatch.setattr(collect, "project_files", lambda _: {"grader.py": Path("grader.py")})
+    monkeypatch.setattr(collect, "open_containers", lambda _: nullcontext(fake))
+    return fake
 
 
-def test_students_are_the_folders_and_an_answer_outside_of_them_is_told(tmp_path, monkeypatch, capsys):
-    for folder in ("ada", "__MACOSX", ".git"):
-        (tmp_path / folder).mkdir()
-    for file in ("notes.txt", "bob_4711_Quorum (1).py"):
-        (tmp_path / file).touch()
-    handed_in(RIGHT, tmp_path)
-    monkeypatch.setattr(collect, "connect", MagicMock())
-    monkeypatch.setattr(
-        collect, "_graded", lambda _, found, *__: [collect.StudentRow(one, "", 0, "") for one in found]
-    )
-    assert main(["collect", str(tmp_path)]) == 0
-    said = capsys.readouterr()
-    assert said.out.split() == ["ada", "0", "bob", "4711", "0"]
-    assert said.err.endswith('not graded, as it is in no student\'s folder: "eventual.py"\n')
+def run(files, *options):
+    Path("class.zip").write_bytes(zipped(files))
+    Path("sheet.csv").write_bytes(MOODLE.encode())
+    return main(["collect", "class.zip", "--only", "quorum", "--csv", "table.csv", *options])
 
 
-def test_a_student_has_one_row_and_the_last_attempt_counts(tmp_path):
-    for name in (
-        "Student One_4711_assignsubmission_onlinetext_/onlinetext.html",
-        "Student One_4711_assignsubmission_file_/work/pair.py",
-        "Student One_4711_assignsubmission_file_/venv/Lib/site-packages/invoke/tasks.py",
-        "Exercise 3_s1_attempt_2026-12-02-10-00-00_pair.py",
-        "Exercise 3_s1_attempt_2026-12-01-10-00-00_pair.py",
-        "Exercise 3_s1_attempt_2026-12-01-10-00-00.txt",
-    ):
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).touch()
-    students = collect.students_among(sorted(tmp_path.iterdir()))
-    assert {name: answers_among(files) for name, files in students.items()} == {
-        "Student One 4711": {"pair": [Path("work/pair.py")]},
-        "s1": {"pair": [Path("pair.py")]},
-    }
-    assert "2026-12-02" in students["s1"][Path("pair.py")].name
-    assert [*collect._twice(tmp_path.iterdir())] == ["handed in 2 times: s1, pair"]
+def table(column="score"):
+    with Path("table.csv").open(encoding="utf-8-sig", newline="") as file:
+        return {row["student"]: row[column] for row in csv.DictReader(file)}
 
 
-def test_an_answer_goes_with_the_modules_that_it_finds_at_home(tmp_path):
-    """Canvas counts files of one name, and then none could be imported."""
-    names = "work/quorum.py", "work/merging-1.py", "work/helpers/__init__.py", "work/notes.txt", "other.py"
-    files = {Path(name): handed_in(name, tmp_path) for name in names}
-    given = collect._with_its_modules(files, Path("work/quorum.py"), "quorum")
-    assert sorted(given) == ["answer/helpers/__init__.py", "answer/merging.py", "answer/quorum.py"]
+def test_identical_solutions_are_graded_once(runner):
+    assert run({"a/quorum.py": "40", "b/Quorum.py": "40"}) == 0
+    assert (table(), runner.graded) == ({"a": "40", "b": "40"}, ["40"])
 
 
-def test_the_engine_is_sent_copies_as_it_may_see_no_folder_of_this_machine(tmp_path):
-    engine, answer = MagicMock(), handed_in(RIGHT, tmp_path)
-    answer.chmod(0o600)
-    container = engine.containers.create.return_value
-    container.logs.return_value = b"SCORE"
-    collect._said_in_a_container(engine, "run", b"the tree", {"answer/eventual.py": answer}, "eventual", "")
-    given = engine.containers.create.call_args.kwargs
-    assert "volumes" not in given
-    assert [mount["Type"] for mount in given["mounts"]] == ["volume"]
-    tree, answers = (call.args[1] for call in container.put_archive.call_args_list)
-    assert tree == b"the tree"
-    with tarfile.open(fileobj=io.BytesIO(answers)) as archive:
-        (entry,) = archive
-        assert (entry.name, entry.uid, entry.mode) == ("answer/eventual.py", 0, 0o755)
+def test_an_interrupted_run_continues_where_it_stopped(runner):
+    assert run({"a/quorum.py": "40", "b/quorum.py": "interrupt"}, "--jobs", "1") == 130
+    assert run({"a/quorum.py": "40", "b/quorum.py": "50"}) == 0
+    assert (table(), runner.graded) == ({"a": "40", "b": "50"}, ["40", "interrupt", "50"])
+
+
+@pytest.mark.parametrize("change", ["secret", "grader", "module", "cache"])
+def test_a_cached_result_is_not_used_after_a_change(runner, change):
+    run({"a/quorum.py": "40", "a/helper.py": ""})
+    if change in ("grader", "cache"):
+        next(Path().glob("grader.py" if change == "grader" else "*/cache/*")).write_text(
+            "{", encoding="utf-8"
+        )
+    helper, secret = ("new" if change == name else "" for name in ("module", "secret"))
+    run({"a/quorum.py": "40", "a/helper.py": helper}, "--secret", secret)
+    assert runner.graded == ["40", "40"]
+
+
+@pytest.mark.usefixtures("runner")
+def test_a_submission_without_a_result_gets_no_grade():
+    run({ONE + "quorum.py": "stuck", TWO + "work.zip": "damaged"}, "--sheet", "sheet.csv")
+    assert Path("sheet-graded.csv").read_bytes() == MOODLE.encode()
+
+
+@pytest.mark.parametrize("options", [["--sheet", "sheet.csv", "--column", "Nothing"], ["--results", "."]])
+def test_bad_input_is_refused_before_any_grading(runner, options):
+    with pytest.raises(SystemExit, match="2"):
+        run({ONE + "quorum.py": "40"}, *options)
+    assert runner.graded == []
+
+
+def test_the_plan_alone_grades_and_writes_nothing(runner, capsys):
+    assert run({ONE + "quorum.py": "40"}, "--sheet", "sheet.csv", "--plan") == 0
+    assert "handed in nothing: Student Two 12\n" in capsys.readouterr().err
+    assert runner.graded == []
+    assert sorted(path.name for path in Path().iterdir()) == ["class.zip", "grader.py", "sheet.csv"]
+
+
+@pytest.mark.usefixtures("runner")
+def test_the_feedback_file_has_the_failed_call_and_the_counterexample():
+    run({"a/quorum.py": "40"})
+    words = " ".join(Path("class-results/feedback/a.txt").read_text(encoding="utf-8").split())
+    assert "input: adopts(2, 1) expected: False got: True Counterexample a stale read" in words
+
+
+def test_similar_names_get_separate_feedback_files():
+    outcomes = [Outcome(Task(name, "-", problem="nothing")) for name in ("a b", "a_b", "A/B")]
+    assert len({name.lower() for name in report.feedback_files(outcomes)}) == 3
+
+
+@pytest.mark.usefixtures("runner")
+def test_the_results_folder_is_not_taken_for_a_student():
+    Path("a").mkdir()
+    Path("a/quorum.py").write_text("40", encoding="utf-8")
+    for _ in range(2):
+        main(["collect", ".", "--csv", "table.csv"])
+    assert table() == {"a": "40"}
+
+
+def test_the_remaining_time_is_extrapolated():
+    assert "30 min" in progress_line(done=10, total=40, elapsed_s=600)
+
+
+@pytest.mark.parametrize("missing", ["engine", "image"])
+def test_missing_docker_names_the_alternative(missing, monkeypatch, capsys):
+    engine = MagicMock(**{"images.get.side_effect": ImageNotFound("none")})
+    error = UnavailableError("no engine") if missing == "engine" else None
+    monkeypatch.setattr(containers, "connect", MagicMock(return_value=engine, side_effect=error))
+    with pytest.raises(SystemExit, match="3"):
+        run({"a/quorum.py": ""})
+    assert "--no-container" in capsys.readouterr().err
 
 
 def test_the_image_is_to_be_built_on_the_engine_that_grades(monkeypatch):
     monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
     engine = MagicMock(**{"images.get.side_effect": ImageNotFound("none")})
     with pytest.raises(UnavailableError, match=rf'eval ..minikube docker-env -u.; docker build .*"{ROOT}"'):
-        collect._need_image(engine)
+        containers._require_image(engine)
+
+
+def test_a_folder_without_students_is_refused_in_a_line(tmp_path, capsys):
+    with pytest.raises(SystemExit, match="2"):
+        main(["collect", str(tmp_path)])
+    assert capsys.readouterr().err.count("\n") == 1
+
+
+def test_a_spreadsheet_does_not_compute_or_convert_the_table():
+    names = {"Øne": "Øne", "4711": "4711", "a;=1": "a;'=1"}
+    names |= {name: f"'{name}" for name in ("=1+1", "0815", "3-4", "1e5")}
+    content = report.csv_table(Outcome(Task(name, "-", problem="+1")) for name in names)
+    header, *rows = content.decode().splitlines()
+    assert header == "\ufeffstudent,assignment,score,witness"
+    assert rows == [f"{names[name]},-,0,'+1" for name in sorted(names)]
 
 
 def test_a_read_only_installation_gives_copies_that_can_be_written(tmp_path, monkeypatch):
@@ -147,52 +182,35 @@ def test_a_picture_goes_elsewhere_where_its_folder_cannot_be_written(tmp_path, m
     assert (picture.name, picture.read_text(encoding="utf-8")) == ("picture.html", "drawn")
 
 
-def test_a_folder_without_students_is_refused_in_a_line(tmp_path, capsys):
-    with pytest.raises(SystemExit, match="2"):
-        main(["collect", str(tmp_path)])
-    assert capsys.readouterr().err.count("\n") == 1
-
-
-def test_the_table_is_for_a_spreadsheet(tmp_path):
-    """Which takes a table without a byte order mark for one in its country's old encoding, and computes."""
-    names = {"Jürgen": "Jürgen", "4711": "4711", "a;=1": "a;'=1"}
-    names |= {name: f"'{name}" for name in ("=1+1", "0815", "3-4", "1e5")}
-    collect._tell([collect.StudentRow(name, "-", 80, "+1") for name in names], tmp_path / "table.csv")
-    header, *rows = (tmp_path / "table.csv").read_bytes().decode().splitlines()
-    assert header.startswith("\ufeffstudent,")
-    assert rows == [f"{names[name]},-,80,'+1" for name in sorted(names)]
+@pytest.mark.whole
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the memory limit")
+def test_local_processes_grade_within_the_memory_limit():
+    files = {"wrong/quorum.py": WRONG, "fills/quorum.py": f"block = bytes(1 << 31)\n{WRONG}"}
+    assert run(files, "--no-container") == 0
+    assert table() == {"fills": "0", "wrong": "37"}
 
 
 @pytest.mark.whole
 @pytest.mark.docker
 @pytest.mark.timeout(900)  # the image may have to be built
-def test_hostile_answers_get_a_row_each_and_harm_nobody(tmp_path, monkeypatch, capsys):
-    engine = connect()
-    engine.api.timeout = 600
-    monkeypatch.setattr(collect, "IMAGE", "zk-app:homework")
-    engine.images.build(path=str(ROOT), tag=collect.IMAGE, rm=True)
-    engine.close()
+def test_hostile_solutions_get_a_row_each_and_affect_nobody(tmp_path, monkeypatch):
+    monkeypatch.setattr(containers, "IMAGE", "zk-app:homework")
+    with closing(connect()) as engine:
+        engine.api.timeout = 600
+        engine.images.build(path=str(ROOT), tag=containers.IMAGE, rm=True)
 
-    folder = str(tmp_path / "class")
-    answers = {who: f"{act.format(folder=folder)}\n{RIGHT}" for who, (act, _) in HOSTILE.items()}
-    answers |= {"ada": f"print('here')\n{RIGHT}", "zoe": ANSWERS["quorum"].WRONG[THOUGHT][0]}
-    for who, answer in answers.items():
-        (tmp_path / "class" / who).mkdir(parents=True)
-        (tmp_path / "class" / who / "quorum.py").write_text(answer, encoding="utf-8")
-    (tmp_path / "class" / "nobody").mkdir()
-    (tmp_path / "class" / "ada" / "quorum.py").write_text("from homework.mine import *\n", encoding="utf-8")
-    (tmp_path / "class" / "ada" / "mine.py").write_text(answers.pop("ada"), encoding="utf-8")
+    folder = tmp_path / "class"
+    sources = {name: f"{code.format(folder=str(folder))}\n{RIGHT}" for name, (code, _) in HOSTILE.items()}
+    sources |= {"right": "from homework.mine import *\n", "wrong": WRONG}
+    for name, source in sources.items():
+        (folder / name).mkdir(parents=True)
+        (folder / name / "quorum.py").write_text(source, encoding="utf-8")
+    (folder / "nobody").mkdir()
+    (folder / "right" / "mine.py").write_text(f"print('here')\n{RIGHT}", encoding="utf-8")
 
-    assert main(["collect", str(tmp_path / "class"), "--csv", str(tmp_path / "table.csv")]) == 0
-    with (tmp_path / "table.csv").open(encoding="utf-8-sig", newline="") as table:
-        rows = {row["student"]: row for row in csv.DictReader(table)}
-    assert capsys.readouterr().out.count("\n") == len(rows)
-    assert rows.keys() == {*answers, "ada", "nobody"}
-    scores = {who: int(row["score"]) for who, row in rows.items()}
-    assert {who: score for who, score in scores.items() if score} == {"ada": 100, "zoe": 37}
-    assert rows["ada"]["witness"] == "every promise held"
-    assert quorum_answers.WRONG[THOUGHT][1] in rows["zoe"]["witness"]
-    for who, (_, part) in HOSTILE.items():
-        assert part in rows[who]["witness"], rows[who]
-    for who, answer in answers.items():
-        assert (tmp_path / "class" / who / "quorum.py").read_text(encoding="utf-8") == answer
+    assert main(["collect", str(folder), "--csv", "table.csv"]) == 0
+    assert table() == dict.fromkeys([*HOSTILE, "nobody"], "0") | {"right": "100", "wrong": "37"}
+    for name, (_, reason) in HOSTILE.items():
+        assert reason in table("witness")[name]
+    for name, source in sources.items():
+        assert (folder / name / "quorum.py").read_text(encoding="utf-8") == source

@@ -9,12 +9,11 @@ from itertools import chain
 import pytest
 
 from homework.__main__ import main
-from homework.grading.alike import alike
 from homework.grading.answer_trial import first_secret_seed, row_of
 from homework.grading.grader import grade
 from tests.chromium import missing
 from tests.commands import ROOT, python
-from tests.homework import ANSWERS, handed_in, quorum_answers
+from tests.homework import handed_in, quorum_answers
 
 LINTED = """
 import {{ createLinter }} from "{}/node_modules/actionlint/node.mjs";
@@ -115,15 +114,6 @@ def needs_write_back(answers, w):
     assert (result.score, result.steps[1].status) == (50, "failed")
     assert "secret seed" in result.summary
     assert str(first_secret_seed("week 10"))[:5] not in result.model_dump_json()
-
-
-def test_answers_that_differ_in_their_names_alone_are_alike():
-    assignment = (ROOT / "homework" / "tasks.py").read_bytes()
-    ada = ANSWERS["tasks"].RIGHT
-    bob = re.sub(r"\btask\b", "it", f"# all mine\n{ada}")
-    others = {name: ANSWERS[name].RIGHT.encode() for name in ("pair", "quorum", "register")}
-    found = alike({"ada": ada.encode(), "bob": bob.encode(), "eve": b"\xff", **others}, assignment)
-    assert [*found] == [("ada", "bob", 100)]
 
 
 @pytest.mark.whole

@@ -1,81 +1,124 @@
-"""The scores of a class, in the sheet that its platform has exported."""
+"""These tests check that a score reaches the right cell of a gradebook, and that no other byte changes."""
 
-import io
-import zipfile
+from decimal import Decimal
 
 import pytest
 
-from homework.grading.archives import unpacked
-from homework.grading.collect import students_among
-from homework.grading.gradebook import NoSheetError, filled
+from homework.grading.result import Result
+from homework.instructor import PlanError
+from homework.instructor.gradebook import Choices
+from homework.instructor.grading import Outcome
+from homework.instructor.plan import make_plan
+from homework.instructor.report import filled_gradebook
+from tests.homework.classes import CANVAS, MOODLE, ONE, FakeRunner, zipped
 
-MOODLE = (
-    "Identifier,Full name,Email address,Status,Grade,Maximum Grade\r\n"
-    "Participant 4711,Student One,one@example.org,Submitted,,100.00\r\n"
-    'Participant 4712,"Two, Student",,,,100.00\r\n'
+FROM_MOODLE, FROM_CANVAS = {ONE + "quorum.py": "100"}, {"one_11_90_quorum.py": "37"}
+MOODLE_FILLED = MOODLE.replace("Red,,20.00,-,", "Red,20,20.00,-,All tests passed.", 1)
+CANVAS_FILLED = CANVAS.replace("8.50,,", "8.50,18.5,")
+
+
+@pytest.fixture
+def fill(tmp_path):
+    def filled(files, sheet, **choices):
+        (tmp_path / "class.zip").write_bytes(zipped(files))
+        (tmp_path / "sheet.csv").write_bytes(sheet.encode() if isinstance(sheet, str) else sheet)
+        plan = make_plan(
+            tmp_path / "class.zip", "quorum", tmp_path / "sheet.csv", Choices(**choices), tmp_path
+        )
+        outcomes = [
+            Outcome(task, Result.model_validate_json(FakeRunner().run(task, ""))) for task in plan.tasks
+        ]
+        content = filled_gradebook(plan, plan.gradebook, outcomes)
+        return content.decode() if isinstance(sheet, str) else content
+
+    return filled
+
+
+@pytest.mark.parametrize(
+    "encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252", "cp850"]
 )
-CANVAS = (
-    "Student,ID,SIS Login ID,Section,Quorum (90001),Current Score\n    Points Possible,,,,100,(read only)\n"
-    '"One, Student",4711,one,1,,\n"Two, Student",4712,two,1,,\n'
+def test_the_encoding_is_kept(fill, encoding):
+    assert fill(FROM_MOODLE, MOODLE.encode(encoding)) == MOODLE_FILLED.encode(encoding)
+
+
+@pytest.mark.parametrize(
+    "saved",
+    [
+        lambda text: text,
+        lambda text: text.replace(",", "\t"),
+        lambda text: "sep=;\n" + text.replace(",", ";").replace(".5", ",5").replace(".0", ",0"),
+        lambda text: "Grades of term 2,,\nExported,2026-12-01\n\n" + text,
+        lambda text: text.replace("\r\n", "\n").replace("\n", "\r").rstrip(),
+        lambda text: text.replace(",11,", ",11.0,"),
+    ],
 )
+@pytest.mark.parametrize(
+    ("files", "before", "after"), [(FROM_MOODLE, MOODLE, MOODLE_FILLED), (FROM_CANVAS, CANVAS, CANVAS_FILLED)]
+)
+def test_a_sheet_saved_by_a_spreadsheet_gets_the_same_scaled_grade(fill, saved, files, before, after):
+    assert fill(files, saved(before)) == saved(after)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
-@pytest.mark.parametrize(("sheet", "row"), [(MOODLE, "Submitted,80,100.00"), (CANVAS, "4711,one,1,80,")])
-def test_a_sheet_comes_back_with_the_scores_as_it_was(sheet, row, encoding):
-    sheet = sheet.replace("One", "Øne")
-
-    done = filled(sheet.encode(encoding), {"4711": 80, "99": 3}, None)
-
-    text = done.sheet.decode(encoding)
-    assert row in text
-    assert text.replace(row, row.replace("80", "", 1)) == sheet
-    assert (len(done.absent), "Two, Student" in done.absent[0], done.unknown) == (1, True, ["99"])
-
-
-def test_a_row_that_ends_before_the_scores_column_gets_its_score():
-    done = filled(MOODLE.replace(",Submitted,,100.00", "").encode(), {"4711": 80}, None)
-    assert b"one@example.org,,80\r\n" in done.sheet
-
-
-def test_a_sheet_in_another_countrys_encoding_keeps_its_names():
-    sheet = MOODLE.replace("One", "Šťastný")  # cp1252 has no letter for the second byte
-    done = filled(sheet.encode("cp1250"), {"4711": 80}, None)
-    assert done.sheet.decode("cp1250") == sheet.replace("Submitted,", "Submitted,80")
-
-
-def test_a_sheet_in_another_language_is_told_its_column():
-    sheet = MOODLE.replace("Grade,", "Bewertung,").replace("Participant", "Teilnehmer/in").replace(",", ";")
-    with pytest.raises(NoSheetError, match="--column NAME: it has Identifier, "):
-        filled(sheet.encode(), {"4711": 80}, None)
-    assert b"Submitted;80;" in filled(sheet.encode(), {"4711": 80}, "Bewertung").sheet
-
-
-def test_another_courses_sheet_is_refused():
-    with pytest.raises(NoSheetError, match="none of these students"):
-        filled(MOODLE.encode(), {"1": 80}, None)
-
-
-def zipped(files):
-    packed = io.BytesIO()
-    with zipfile.ZipFile(packed, "w") as archive:
-        for name, content in files.items():
-            archive.writestr(name, content)
-    return packed.getvalue()
-
-
-def test_archives_are_taken_as_they_come(tmp_path):
-    own = zipped({"project/quorum.py": "pass"})
-    given = tmp_path / "all.zip"
-    given.write_bytes(
-        zipped({"Ada_4711_assignsubmission_file_/mine.zip": own, "bob_4712_9_quorum.py": "pass"})
+def test_a_worksheet_in_another_language_needs_no_options(fill):
+    head = "ID,Vollständiger Name,Bewertung,Bestwertung,Zuletzt geändert (Bewertung),Feedback als Kommentar\n"
+    filled = fill({ONE + "quorum.py": "37"}, head + 'Teilnehmer/in11,Student Øne,,"10,00",-,\n')
+    assert (
+        filled == head + 'Teilnehmer/in11,Student Øne,"3,7","10,00",-,adopts accepts &lt;old&gt; versions\n'
     )
 
-    students = students_among(sorted(unpacked(given, tmp_path / "den").iterdir()))
 
-    assert {who: [file.name for file in files] for who, files in students.items()} == {
-        "Ada 4711": ["quorum.py"], "bob 4712": ["quorum.py"],
-    }  # fmt: skip
-    given.write_text("no archive")
-    with pytest.raises(OSError, match="can't be unpacked"):
-        unpacked(given, tmp_path / "other")
+def test_each_member_of_a_group_gets_its_grade_although_its_id_is_a_students(fill):
+    filled = fill({"Red_13_assignsubmission_file/quorum.py": "100"}, MOODLE)
+    assert filled == MOODLE.replace("Red,,20.00,-,", "Red,20,20.00,-,All tests passed.")
+
+
+@pytest.mark.parametrize("folder", ["Participant_11_assignsubmission_file", "Øne_11", "Student Øne"])
+def test_anonymous_and_hand_made_folders_reach_their_row(fill, folder):
+    assert fill({f"{folder}/quorum.py": "100"}, MOODLE) == MOODLE_FILLED
+
+
+def test_a_gradescope_submission_is_matched_by_the_universitys_id(fill):
+    metadata = "submission_5:\n  :submitters:\n  - :name: Somebody\n    :sid: '0012'\n  :score: 0.0\n"
+    files = {"export/submission_metadata.yml": metadata, "export/submission_5/quorum.py": "37"}
+    assert fill(files, CANVAS) == CANVAS_FILLED
+
+
+def test_any_other_sheet_is_matched_by_user_name(fill):
+    files = {f"Lab_student_{name}_attempt_2026-12-01-10-00-00_quorum.py": "50" for name in "ab"}
+    sheet = "Username,Lab\nstudent_a,\nstudent_b\n"
+    assert fill(files, sheet, column="Lab", points=Decimal(8)) == "Username,Lab\nstudent_a,4\nstudent_b,4\n"
+
+
+def test_an_existing_comment_is_kept(fill):
+    sheet = MOODLE.replace("-,\r", "-,See me\r")
+    assert fill(FROM_MOODLE, sheet) == sheet.replace("Red,,", "Red,20,", 1)
+
+
+def test_existing_grades_are_replaced_on_request(fill):
+    assert fill(FROM_CANVAS, CANVAS, column="essay", overwrite=True) == CANVAS.replace("8.50", "3.7")
+
+
+@pytest.mark.parametrize(
+    ("files", "sheet", "choices", "remedy"),
+    [
+        (FROM_CANVAS, CANVAS.replace("Quorum", "Quiz"), {}, "--column"),
+        (FROM_CANVAS, CANVAS.replace("Essay", "Quorum essay"), {}, "--column"),
+        (FROM_CANVAS, CANVAS, {"column": "Essay"}, "--overwrite"),
+        (FROM_CANVAS, CANVAS, {"points": Decimal(5)}, "--points"),
+        (FROM_CANVAS, CANVAS.replace("50.00", "0.00"), {}, "--points"),
+        (FROM_CANVAS, CANVAS.replace(",12,", ",11,"), {}, "2 rows"),
+        (FROM_CANVAS, MOODLE, {}, "same platform"),
+        ({"anon_x_90_quorum.py": "1"}, CANVAS, {}, "anonymous"),
+        ({"one_99_90_quorum.py": "1"}, CANVAS, {}, "none of these students"),
+        ({"Green_13_assignsubmission_file/quorum.py": "1"}, MOODLE, {}, "group column"),
+        (FROM_MOODLE | {"Øne_11/quorum.py": "1"}, MOODLE, {}, "remove one"),
+        ({ONE + "pair.py": "1"}, MOODLE, {}, "--only"),
+        (FROM_MOODLE, MOODLE.replace("Maximum Grade", "Scale"), {}, "scale"),
+        (FROM_MOODLE, MOODLE.encode("utf-16")[:-1], {}, "cut off"),
+        (FROM_MOODLE, MOODLE + '"unclosed', {}, "quotation mark"),
+        (FROM_MOODLE, zipped({"xl/workbook.xml": ""}), {}, "CSV"),
+    ],
+)
+def test_the_plan_refuses_an_ambiguous_gradebook(fill, files, sheet, choices, remedy):
+    with pytest.raises(PlanError, match=remedy):
+        fill(files, sheet, **choices)

@@ -1,0 +1,18 @@
+"""This package grades a whole class: ``python -m homework collect``.
+
+The command has three steps, and each step passes a plain value to the next.
+
+1. Plan (``plan``). Read the archive (``archive``, ``file_names``, ``submissions``) and the gradebook
+   (``sheet``, ``gradebook``), and match one to the other (``matching``). No student's code runs.
+2. Grade (``grading``). Run the grader on each submission, in ``containers`` or in ``local_processes``.
+3. Report (``report``, ``similarity``). Write the table, the gradebook and the feedback files.
+"""
+
+
+class PlanError(ValueError):
+    """The input is unusable or ambiguous. The message gives the cause and the remedy in one line."""
+
+
+def printable(text: str) -> str:
+    """Return ``text`` on one line, with a question mark for each control character or undecodable byte."""
+    return "".join(letter if letter.isprintable() else "?" for letter in " ".join(text.split()))

@@ -1,0 +1,168 @@
+"""This module is the command ``python -m homework collect``, which docs/grading.md describes."""
+
+import argparse
+import os
+import sys
+import tempfile
+from collections.abc import Sequence
+from contextlib import closing
+from decimal import Decimal
+from functools import partial
+from pathlib import Path
+
+from app.place import number_of
+from homework.grading.answer_trial import ASSIGNMENTS, PARTS, SECRET
+from homework.instructor import PlanError, printable, report
+from homework.instructor.archive import RESULTS_MARKER
+from homework.instructor.containers import open_containers
+from homework.instructor.gradebook import Choices, parse_number
+from homework.instructor.grading import Cache, Outcome, grade_all
+from homework.instructor.local_processes import WARNING, open_local_processes
+from homework.instructor.plan import Plan, describe, make_plan
+from lab.console import Parser
+from lab.ensemble import EnsembleError
+from lab.weeks import files as project_files
+
+
+def main(argv: Sequence[str], program: str = "python -m homework") -> int:
+    """Plan, grade and report.
+
+    Args:
+        argv: The arguments after ``collect``.
+        program: The name of the command, for messages.
+
+    Returns:
+        0 if the class was graded, whatever the scores are, or 130 after an interruption.
+
+    Raises:
+        SystemExit: With status 2 for unusable input, or 3 if Docker or the disk failed.
+    """
+    parser = _parser(program)
+    options = parser.parse_args(argv)
+    if options.sheet and not options.only:
+        parser.error("--sheet has one column for one assignment: say which, --only NAME")
+    if "\n" in options.secret or "\r" in options.secret:
+        parser.error("--secret must be one line of text")
+    if options.csv and any(_is_same_file(options.csv, other) for other in (options.sheet, options.folder)):
+        parser.error(f"--csv would overwrite the input {options.csv}: choose another file")
+    choices = Choices(options.column, options.feedback_column, options.points, options.overwrite)
+    try:
+        with tempfile.TemporaryDirectory(prefix="homework-") as workdir:
+            plan = make_plan(options.folder, options.only, options.sheet, choices, Path(workdir))
+            for line in describe(plan):
+                _note(line)
+            if not options.plan:
+                results = _prepare_outputs(options)
+                _report(plan, _grade(plan, options, results), options, results)
+    except PlanError as error:
+        parser.exit(2, f"{parser.prog}: {printable(str(error))}\n")
+    except (EnsembleError, OSError) as error:
+        parser.exit(3, f"{parser.prog}: {error}\n")
+    except KeyboardInterrupt:
+        _note("interrupted: the same command continues where this run stopped")
+        return 130
+    return 0
+
+
+def _parser(program: str) -> Parser:
+    parser = Parser(prog=f"{program} collect", description="Grade a class.", allow_abbrev=False)
+    add = parser.add_argument
+    add("folder", type=Path, help="the zip file from your platform, or a folder with a folder per student")
+    add("--only", choices=ASSIGNMENTS, help="grade only this assignment")
+    add("--plan", action="store_true", help="print the plan and stop; grade and write nothing")
+    add("--csv", type=Path, metavar="FILE", help="also write the table of scores to this file")
+    add("--sheet", type=Path, help="the gradebook from Moodle or Canvas; the result is SHEET-graded.csv")
+    add("--column", metavar="NAME", help="the gradebook's column for the grades")
+    add("--feedback-column", metavar="NAME", help="the gradebook's column for comments")
+    add("--points", type=_points, metavar="N", help="the maximum grade, if the gradebook does not state it")
+    add("--overwrite", action="store_true", help="replace grades and comments that the gradebook already has")
+    add(
+        "--results",
+        type=Path,
+        metavar="FOLDER",
+        help="for feedback and cached results (default: NAME-results)",
+    )
+    add("--secret", default="", metavar="TEXT", help=SECRET)
+    add("--no-container", action="store_true", help="grade without Docker; students' code gets your rights")
+    add(
+        "--jobs",
+        type=number_of("jobs", 1, 256),
+        default=os.cpu_count() or 1,
+        metavar="N",
+        help="how many submissions to grade at once (default: one per core)",
+    )
+    return parser
+
+
+def _points(text: str) -> Decimal:
+    if not (points := parse_number(text)):
+        raise argparse.ArgumentTypeError(f"{text!r} is not a positive number such as 20 or 7.5")
+    return points
+
+
+def _is_same_file(first: Path, second: Path | None) -> bool:
+    return second is not None and os.path.realpath(first) == os.path.realpath(second)
+
+
+def _note(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)
+
+
+def _graded_sheet(sheet: Path) -> Path:
+    return sheet.with_name(f"{sheet.stem}-graded.csv")
+
+
+def _prepare_outputs(options: argparse.Namespace) -> Path:
+    """Check before the grading that every output can be written, and return the results folder."""
+    for file in filter(None, (options.csv, options.sheet and _graded_sheet(options.sheet))):
+        if file.is_dir() or not os.access(file if file.exists() else file.parent, os.W_OK):
+            raise OSError(f"{file} cannot be written: use a folder that exists and that you may write to")
+    results: Path = options.results or Path(f"{options.folder.resolve().stem}-results")
+    if results.is_dir() and any(results.iterdir()) and not (results / RESULTS_MARKER).exists():
+        raise PlanError(f"{results} contains other files: choose a new folder with --results FOLDER")
+    try:
+        results.mkdir(parents=True, exist_ok=True)
+        (results / RESULTS_MARKER).touch()
+        (results / ".gitignore").write_text("*\n", encoding="utf-8")  # grades must not be committed
+        for name in ("cache", "feedback"):
+            (results / name).mkdir(exist_ok=True)
+    except OSError as error:
+        raise OSError(f"{results} cannot be written ({error.strerror}): use --results FOLDER") from error
+    return results
+
+
+def _grade(plan: Plan, options: argparse.Namespace, results: Path) -> list[Outcome]:
+    if options.no_container:
+        _note(WARNING)
+    project = project_files(PARTS)
+    cache = Cache(
+        results / "cache", project, options.secret, "local" if options.no_container else "container"
+    )
+    open_runner = partial(open_local_processes if options.no_container else open_containers, project)
+    outcomes = []
+    with closing(grade_all(plan.tasks, open_runner, cache, options.secret, options.jobs, _note)) as graded:
+        for outcome in graded:
+            print(report.table_line(outcome), flush=True)
+            outcomes.append(outcome)
+            if options.csv:  # after each row, so that an interruption loses none
+                options.csv.write_bytes(report.csv_table(outcomes))
+    return outcomes
+
+
+def _report(plan: Plan, outcomes: Sequence[Outcome], options: argparse.Namespace, results: Path) -> None:
+    for name, text in report.feedback_files(outcomes).items():
+        (results / "feedback" / name).write_text(text, encoding="utf-8")
+    similar = list(report.similarity_lines(plan.tasks))
+    text = "\n".join(similar or ["No similar solutions were found."])
+    (results / "similarity.txt").write_text(f"{text}\n", encoding="utf-8")
+    for line in similar:
+        _note(line)
+    for outcome in outcomes:
+        if outcome.needs_review:
+            _note(f"no grade, so check by hand: {outcome.task.student}: {report.summary(outcome)}")
+    _note(f"{results / 'feedback'} has a feedback file for each submission")
+    if gradebook := plan.gradebook:
+        graded = _graded_sheet(options.sheet)
+        graded.write_bytes(report.filled_gradebook(plan, gradebook, outcomes))
+        column = printable(gradebook.headings[gradebook.grade_column])
+        _note(f'{graded} has the scores in the column "{column}": import it')

@@ -1,0 +1,157 @@
+"""This module runs the grader in one Docker container for each solution.
+
+A container has no network, runs as an unprivileged user, and has limits on memory, processes, disk and time.
+It sees a read-only copy of the project and one student's files. This does not protect against a solution that
+is written to forge its own score, or against a vulnerability in the kernel or in Docker.
+"""
+
+import io
+import os
+import socket
+import tarfile
+import threading
+import uuid
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+
+import requests
+from docker import DockerClient
+from docker.errors import APIError, ImageNotFound
+from docker.models.containers import Container
+from docker.types import LogConfig, Mount
+
+from homework.instructor.grading import MAX_OUTPUT_BYTES, MEMORY_LIMIT_BYTES, TIME_LIMIT_S, grader_arguments
+from homework.instructor.submissions import Task
+from lab.docker_engine import RUN_LABEL, connect, engine_errors, labels_of, remove, sweep
+from lab.ensemble import UnavailableError
+from lab.weeks import TOP
+
+IMAGE = "zk-app:latest"  # the worker's image has every library that the grader needs
+_PROJECT, _SOLUTION = "/project", "/solution"
+_ALTERNATIVE = "To grade without Docker, add --no-container; students' code then runs with your rights"
+
+
+@contextmanager
+def open_containers(project: Mapping[str, Path]) -> Iterator["ContainerRunner"]:
+    """Send the project to the Docker engine once, and remove all containers at the end.
+
+    Args:
+        project: The files of the grader, by their paths.
+
+    Raises:
+        EnsembleError: The engine or the image is missing, or the engine failed.
+    """
+    try:
+        engine = connect()
+    except UnavailableError as error:
+        raise UnavailableError(f"{error}. {_ALTERNATIVE}") from error
+    run = f"homework-{uuid.uuid4().hex[:8]}"
+    with closing(engine), engine_errors("Docker"):
+        _require_image(engine)
+        sweep(engine)
+        try:
+            # This container never starts. It only owns the volume that the others share.
+            holder = engine.containers.create(
+                IMAGE, ["true"], labels=labels_of(run), mounts=[Mount(_PROJECT, None)], network_mode="none"
+            )
+            holder.put_archive(_PROJECT, _tar(project))
+            yield ContainerRunner(engine, run, holder.id)
+        finally:
+            remove(engine, f"{RUN_LABEL}={run}")
+
+
+class ContainerRunner:
+    """Grades each solution in a new container.
+
+    Args:
+        engine: The Docker engine.
+        run: The label of this run's containers.
+        holder: The ID of the container whose volume holds the project.
+    """
+
+    def __init__(self, engine: DockerClient, run: str, holder: str) -> None:
+        self._engine, self._run, self._holder = engine, run, holder
+        self._lock = threading.Lock()
+        self._running: set[Container] = set()
+        self._is_stopped = False
+
+    def run(self, task: Task, secret: str) -> str:
+        """Grade a solution, and return what the grader printed within the time limit."""
+        container = self._create(task)
+        try:
+            container.put_archive(_SOLUTION, _tar(task.files))
+            # The solution could read a secret in the command line or the environment.
+            with closing(container.attach_socket(params={"stdin": 1, "stream": 1})) as stdin:
+                with self._lock:
+                    if self._is_stopped:
+                        return ""
+                    container.start()
+                    self._running.add(container)
+                connection = getattr(stdin, "_sock", stdin)  # the SDK's wrapper can only read
+                connection.sendall(os.fsencode(secret) + b"\n")
+                connection.shutdown(socket.SHUT_WR)
+            with suppress(requests.RequestException):  # a timeout; a lost engine fails the next call, too
+                container.wait(timeout=TIME_LIMIT_S)
+            output: bytes = container.logs(stderr=False)
+            return output.decode(errors="replace")
+        finally:
+            with self._lock:
+                self._running.discard(container)
+            container.remove(v=True, force=True)
+
+    def stop(self) -> None:
+        """End all runs that are in progress, and start no further ones."""
+        with self._lock:
+            self._is_stopped = True
+            for container in self._running:
+                with suppress(APIError):  # it has just exited
+                    container.kill()
+
+    def _create(self, task: Task) -> Container:
+        return self._engine.containers.create(
+            IMAGE,
+            ["python3", *grader_arguments(task, _SOLUTION)],
+            labels=labels_of(self._run),
+            stdin_open=True,
+            working_dir="/tmp",
+            environment={"PYTHONPATH": _PROJECT, "PYTHONDONTWRITEBYTECODE": "", "PYTHON_CPU_COUNT": "1"},
+            # Volumes instead of bind mounts: an engine in a virtual machine may not see our folders.
+            volumes_from=[f"{self._holder}:ro"],
+            mounts=[Mount(_SOLUTION, None)],
+            network_mode="none",
+            user="1000:1000",
+            cap_drop=["ALL"],
+            security_opt=["no-new-privileges"],
+            read_only=True,
+            tmpfs={"/tmp": "size=128m,exec"},
+            mem_limit=MEMORY_LIMIT_BYTES,
+            memswap_limit=MEMORY_LIMIT_BYTES,
+            nano_cpus=10**9,  # one core, so that a loop in one solution does not slow down the others
+            pids_limit=128,
+            log_config=LogConfig(
+                type="json-file", config={"max-size": str(MAX_OUTPUT_BYTES), "max-file": "1"}
+            ),
+        )
+
+
+def _require_image(engine: DockerClient) -> None:
+    try:
+        engine.images.get(IMAGE)
+    except ImageNotFound as error:
+        # In such a terminal, a build would go to minikube's engine, which does not grade.
+        reset = "eval $(minikube docker-env -u); " if os.environ.get("MINIKUBE_ACTIVE_DOCKERD") else ""
+        build = f'{reset}docker build -t {IMAGE} "{TOP}"'
+        raise UnavailableError(f"no image {IMAGE}: build it with `{build}`. {_ALTERNATIVE}") from error
+
+
+def _tar(files: Mapping[str, Path]) -> bytes:
+    """Pack files so that the container's user can read them but not change them."""
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for name, file in files.items():
+            content = file.read_bytes()
+            entry = tarfile.TarInfo(name)
+            entry.size, entry.mode = len(content), 0o755
+            archive.addfile(entry, io.BytesIO(content))
+    return packed.getvalue()

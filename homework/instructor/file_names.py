@@ -1,0 +1,80 @@
+"""This module parses the names that learning platforms give to submitted files and folders.
+
+The Moodle names follow mod/assign/classes/downloader.php, and the Canvas names lib/content_zipper.rb.
+"""
+
+import re
+from dataclasses import dataclass
+from enum import StrEnum
+
+from homework.grading.submissions import SOLUTION_NAME
+
+
+class Platform(StrEnum):
+    """Where an archive or a gradebook comes from."""
+
+    MOODLE = "Moodle"
+    CANVAS = "Canvas"
+    BLACKBOARD = "Blackboard"
+    GRADESCOPE = "Gradescope"
+    OTHER = "other"
+
+
+_CANVAS_FILE = r"(?:\d+_(?P<file>.+)|(?:text|link)\.html)"  # the number is the file's ID
+_PATTERNS = [
+    (platform, re.compile(pattern, re.DOTALL))
+    for platform, pattern in (
+        (Platform.MOODLE, r"(?P<student>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+_?(?P<file>.*)"),
+        (
+            Platform.BLACKBOARD,
+            r"(?P<student>.+?)_attempt_(?P<attempt>\d{4}(?:-\d\d){5})(?:_(?P<file>.+)|\.txt)",
+        ),
+        (Platform.CANVAS, rf"(?:(?P<late>LATE)_)?(?P<student>anon_[^_]+)_{_CANVAS_FILE}"),
+        (Platform.CANVAS, rf"(?P<student>.+?)(?:_(?P<late>LATE))?_(?P<number>\d+)_{_CANVAS_FILE}"),
+        (Platform.GRADESCOPE, r"(?P<student>submission_\d+)"),
+        (Platform.OTHER, rf"(?P<student>.+?)(?:_(?P<number>\d+))?[\W_]+(?P<file>{SOLUTION_NAME})"),
+    )
+]
+_NUMBERED_FOLDER = re.compile(r"(?P<student>.+?)[_ ](?P<number>\d+)", re.DOTALL)
+
+
+@dataclass(frozen=True, slots=True)
+class ParsedName:
+    """What the name of a file or folder says. A part that the name lacks is empty.
+
+    Attributes:
+        platform: The platform that writes such names.
+        student: The student or group. On Blackboard it begins with the assignment's title.
+        number: The ID of the student or group on the platform.
+        attempt: The time of the attempt, which sorts chronologically.
+        late: "LATE" if the platform marked the submission so.
+        file: The name that the student gave to the file.
+        folder: The whole name, if it is a folder that a person named.
+    """
+
+    platform: Platform
+    student: str
+    number: str = ""
+    attempt: str = ""
+    late: str = ""
+    file: str = ""
+    folder: str = ""
+
+
+def parse_name(name: str, is_folder: bool) -> ParsedName | None:
+    """Parse a name at the top of a class archive. Return None for a file that names no student.
+
+    Args:
+        name: The name of the file or folder.
+        is_folder: Whether it is a folder or a zip file.
+    """
+    for platform, pattern in _PATTERNS:
+        if found := pattern.fullmatch(name):
+            return ParsedName(platform, **found.groupdict(""))
+    if not is_folder:
+        return None
+    if name.lower().endswith(".zip"):
+        return parse_name(name[: -len(".zip")], is_folder=True)
+    if found := _NUMBERED_FOLDER.fullmatch(name):
+        return ParsedName(Platform.OTHER, found["student"], found["number"], folder=name)
+    return ParsedName(Platform.OTHER, name, folder=name)

@@ -1,0 +1,337 @@
+"""This module finds the students, the grade column and the scale in an exported gradebook.
+
+Moodle translates the headings of its grading worksheet, so the worksheet is recognised by its layout
+(mod/assign/gradingtable.php): an identifier such as "Participant 4711" in each row, the maximum directly
+after the grade, and the feedback comments after "Last modified (grade)". Canvas writes each assignment's ID
+after its name, and has a "Points Possible" row above the students.
+"""
+
+import re
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from decimal import ROUND_HALF_UP, Decimal
+from itertools import pairwise
+
+from homework.instructor import PlanError, printable
+from homework.instructor.file_names import Platform
+from homework.instructor.sheet import Sheet
+
+FULL_SCORE = 100
+# Several of Moodle's language packs put no space before the number.
+_PARTICIPANT = re.compile(r"\D*[^\d\s.,+'-]\D*(\d+)")
+_PLAIN_ID = re.compile(r"'?(\d+)(?:[.,]0+)?")  # a spreadsheet may have made it a decimal number
+_NUMBER = re.compile(r"\d{1,6}(?:[.,]\d{1,2}0*)?")
+_CANVAS_ASSIGNMENT = re.compile(r"(.+?)\s*\(\d+\)", re.DOTALL)
+_NO_GRADE = ("", "-")
+
+
+@dataclass(frozen=True, slots=True)
+class Choices:
+    """What the instructor specified on the command line.
+
+    Attributes:
+        column: The heading of the grade column.
+        feedback_column: The heading of the feedback column.
+        points: The maximum grade, for a sheet that does not state it.
+        overwrite: Whether existing grades and comments may be replaced.
+    """
+
+    column: str | None = None
+    feedback_column: str | None = None
+    points: Decimal | None = None
+    overwrite: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Student:
+    """A student's row in a gradebook.
+
+    Attributes:
+        row: The index of the row in the sheet.
+        number: The student's ID, without leading zeros.
+        name: The student's name, or an empty string if the sheet has none.
+        details: The other cells that describe the student, such as group, login and email address.
+    """
+
+    row: int
+    number: str
+    name: str
+    details: Sequence[str]
+
+    @property
+    def label(self) -> str:
+        """The student's name and ID, for messages."""
+        return printable(f"{self.name} {self.number}")
+
+
+@dataclass(frozen=True, slots=True)
+class Gradebook:
+    """A sheet and the meaning of its rows and columns.
+
+    Attributes:
+        sheet: The file.
+        platform: The platform that exported it.
+        headings: The heading of each column.
+        students: The students' rows.
+        id_column: The column with the students' IDs.
+        grade_column: The column to fill in.
+        feedback_column: The column for comments, if there is one.
+        maximum: The grade for a full score, or None if neither the sheet nor the instructor stated it.
+        decimal_mark: The point or comma that the sheet uses in numbers.
+    """
+
+    sheet: Sheet
+    platform: Platform
+    headings: Sequence[str]
+    students: Sequence[Student]
+    id_column: int
+    grade_column: int
+    feedback_column: int | None
+    maximum: Decimal | None
+    decimal_mark: str
+
+    def grade_for(self, score: int) -> str:
+        """Return a score out of 100 as a grade on this gradebook's scale, rounded to two decimals."""
+        grade = score * (self.maximum or Decimal(FULL_SCORE)) / FULL_SCORE
+        text = str(grade.quantize(Decimal("0.01"), ROUND_HALF_UP))
+        return text.rstrip("0").rstrip(".").replace(".", self.decimal_mark)
+
+    def has_grade(self, student: Student) -> bool:
+        """Return whether the student's cell in the grade column is already filled in."""
+        return self.sheet.value(student.row, self.grade_column) not in _NO_GRADE
+
+
+def read_gradebook(
+    sheet: Sheet, assignment: str, identifiers: Collection[str], choices: Choices
+) -> Gradebook:
+    """Work out what the rows and columns of a sheet mean.
+
+    Args:
+        sheet: The exported file.
+        assignment: The name of the assignment.
+        identifiers: The IDs and user names in the archive. They locate the students in an unknown layout.
+        choices: What the instructor specified.
+
+    Raises:
+        PlanError: The students, the column or the scale cannot be determined with certainty.
+    """
+    platform, header, id_column = _layout(sheet, identifiers, choices)
+    headings = sheet.values(header)
+    below = [row for row in range(header + 1, len(sheet.rows)) if sheet.values(row) != headings]
+    rows = [row for row in below if _student_id(sheet.value(row, id_column), platform)]
+    if not rows:
+        raise PlanError("it has no students: export it again")
+    if wide := [row for row in rows if any(sheet.values(row)[len(headings) :])]:
+        raise PlanError(f"row {wide[0] + 1} has more cells than there are headings: export it again")
+
+    name_column: int | None = None
+    feedback_column = None
+    if platform == Platform.CANVAS:
+        grade_column = _canvas_grade_column(headings, assignment, choices.column)
+        maxima = [sheet.value(row, grade_column) for row in below if _is_points_row(sheet, row, rows[0])]
+        name_column = _find(headings, "Student", default=id_column - 1 if id_column else None)
+        first_grade = min([grade_column, *_canvas_assignments(headings)])
+        details = [column for column in range(first_grade) if column != id_column]
+    elif platform == Platform.MOODLE:
+        grade_column = _moodle_grade_column(sheet, headings, rows, choices.column)
+        maximum_column = _find(headings, "Maximum Grade")
+        if maximum_column is None and _is_maximum(sheet, rows, grade_column + 1):
+            maximum_column = grade_column + 1
+        maxima = [sheet.value(row, maximum_column) for row in rows]
+        feedback_column = _moodle_feedback_column(headings, grade_column)
+        name_column = _find(headings, "Full name", default=id_column + 1)
+        details = [column for column in range(len(headings)) if column not in (id_column, grade_column)]
+    else:
+        grade_column = _named_column(headings, choices.column or "Grade", "--column")
+        maxima = [sheet.value(row, _find(headings, "Maximum Grade")) for row in rows]
+        details = [column for column in range(len(headings)) if column not in (id_column, grade_column)]
+    if choices.feedback_column:
+        feedback_column = _named_column(headings, choices.feedback_column, "--feedback-column")
+    if len({id_column, grade_column, feedback_column}) < 3:
+        raise PlanError(
+            "the IDs, the grades and the comments each need a column of their own: choose another"
+        )
+
+    students = [
+        Student(
+            row,
+            _student_id(sheet.value(row, id_column), platform),
+            sheet.value(row, name_column),
+            [sheet.value(row, column) for column in details if column != name_column],
+        )
+        for row in rows
+    ]
+    numbers = [*maxima, *(value for row in rows for value in sheet.values(row))]
+    decimals = [value for value in numbers if _NUMBER.fullmatch(value) and not value.isdigit()]
+    uses_comma = "," in decimals[0] if decimals else sheet.separator == ";"
+    maximum = _maximum(maxima, choices.points)
+    mark = "," if uses_comma else "."
+    return Gradebook(
+        sheet, platform, headings, students, id_column, grade_column, feedback_column, maximum, mark
+    )
+
+
+def parse_number(text: str) -> Decimal | None:
+    """Return the value of a grade with a decimal point or comma, or None if ``text`` is not one."""
+    if not _NUMBER.fullmatch(text) or re.fullmatch(r"\d[.,]\d{3}", text):  # 1.000 may be a thousand
+        return None
+    return Decimal(text.replace(",", "."))
+
+
+def normalize_id(text: str) -> str:
+    """Return an ID or user name in the form in which it is compared."""
+    found = _PLAIN_ID.fullmatch(text)
+    return (found[1].lstrip("0") or "0") if found else text.casefold()
+
+
+def _student_id(value: str, platform: Platform) -> str:
+    if platform == Platform.MOODLE:
+        found = _PARTICIPANT.fullmatch(value)
+        return normalize_id(found[1]) if found else ""
+    return normalize_id(value) if platform == Platform.OTHER or _PLAIN_ID.fullmatch(value) else ""
+
+
+def _heading_key(heading: str) -> str:
+    return " ".join(heading.replace("_", " ").casefold().split())
+
+
+def _find(headings: Sequence[str], wanted: str, default: int | None = None) -> int | None:
+    keys = list(map(_heading_key, headings))
+    return keys.index(_heading_key(wanted)) if _heading_key(wanted) in keys else default
+
+
+def _layout(sheet: Sheet, identifiers: Collection[str], choices: Choices) -> tuple[Platform, int, int]:
+    """Return the platform, the row of headings and the column of IDs. Title rows may come first."""
+    rows = [row for row in range(len(sheet.rows)) if sum(map(bool, sheet.values(row))) > 1]
+    for row in rows:
+        headings = sheet.values(row)
+        column = _find(headings, "ID")
+        is_canvas = _canvas_assignments(headings) or _find(headings, "SIS Login ID") is not None
+        if column is not None and is_canvas:
+            return Platform.CANVAS, row, column
+
+    hits: dict[int, list[int]] = {}
+    for row in range(len(sheet.rows)):
+        for column, value in enumerate(sheet.values(row)):
+            if normalize_id(value) in identifiers:
+                hits.setdefault(column, []).append(row)
+    if moodle := _moodle_layout(sheet, rows, identifiers):
+        return Platform.MOODLE, *moodle
+    if not hits:
+        raise PlanError("none of these students is in it: export the gradebook of this course and assignment")
+    column, found = max(hits.items(), key=lambda item: len(item[1]))
+    above = [row for row in rows if row < found[0]]
+    named = [row for row in above if _find(sheet.values(row), choices.column or "Grade") is not None]
+    if not above:
+        raise PlanError("it has no row of headings: export it again")
+    return Platform.OTHER, (named or above)[0], column
+
+
+def _moodle_layout(sheet: Sheet, rows: Sequence[int], identifiers: Collection[str]) -> tuple[int, int] | None:
+    """Return the row of headings and the column of identifiers, if this is a Moodle worksheet."""
+    for previous, row in pairwise(rows):
+        column = _find(sheet.values(previous), "Identifier")
+        if column is None:  # in another language, it is the first column
+            column = next(index for index, value in enumerate(sheet.values(row)) if value)
+            heading = sheet.value(previous, column)
+            cells = [normalize_id(sheet.value(other, column)) for other in rows]
+            has_user_names = any(cell in identifiers for cell in cells)  # such as s123
+            if not heading or _PARTICIPANT.fullmatch(heading) or has_user_names:
+                continue
+        if _PARTICIPANT.fullmatch(sheet.value(row, column)):
+            return previous, column
+    return None
+
+
+def _named_column(headings: Sequence[str], wanted: str, option: str) -> int:
+    """Find a column by its heading, in any case and with or without the ID that Canvas appends."""
+    exact = [
+        column for column, heading in enumerate(headings) if _heading_key(heading) == _heading_key(wanted)
+    ]
+    titles = _canvas_assignments(headings)
+    columns = exact or [column for column in titles if _heading_key(titles[column]) == _heading_key(wanted)]
+    if len(columns) != 1:
+        cause = f'{len(columns) or "no"} columns are called "{wanted}"'
+        raise PlanError(f"{cause}: choose one with {option} NAME. It has {_quoted(headings)}")
+    return columns[0]
+
+
+def _quoted(headings: Sequence[str]) -> str:
+    return ", ".join(f'"{heading[:80]}"' for heading in headings if heading)
+
+
+def _canvas_assignments(headings: Sequence[str]) -> dict[int, str]:
+    matches = enumerate(map(_CANVAS_ASSIGNMENT.fullmatch, headings))
+    return {column: found[1] for column, found in matches if found}
+
+
+def _canvas_grade_column(headings: Sequence[str], assignment: str, wanted: str | None) -> int:
+    if wanted:
+        return _named_column(headings, wanted, "--column")
+    titles = _canvas_assignments(headings)
+    word = re.compile(rf"\b{re.escape(_heading_key(assignment))}\b")
+    columns = [column for column, title in titles.items() if word.search(_heading_key(title))]
+    if len(columns) != 1:
+        present = _quoted([headings[column] for column in titles]) or "none"
+        raise PlanError(
+            f'{len(columns) or "no"} assignments in it are named after "{assignment}" (it has {present}): '
+            "create the assignment and export the gradebook again, or choose one with --column NAME"
+        )
+    return columns[0]
+
+
+def _is_points_row(sheet: Sheet, row: int, first_student: int) -> bool:
+    """Above the students, only that row has numbers. Its title may be translated."""
+    values = sheet.values(row)
+    has_numbers = any(map(_NUMBER.fullmatch, values))
+    return _find(values, "Points Possible") is not None or (row < first_student and has_numbers)
+
+
+def _is_maximum(sheet: Sheet, rows: Sequence[int], column: int) -> bool:
+    values = {parse_number(sheet.value(row, column)) for row in rows}
+    return len(values) == 1 and all(values)
+
+
+def _moodle_grade_column(
+    sheet: Sheet, headings: Sequence[str], rows: Sequence[int], wanted: str | None
+) -> int:
+    if _find(headings, "Scale") is not None:
+        raise PlanError('the assignment is graded on a scale: set its grade type to "Point" and export again')
+    if wanted or _find(headings, "Grade") is not None:
+        return _named_column(headings, wanted or "Grade", "--column")
+    columns = [
+        column
+        for column in range(len(headings) - 1)
+        if _is_maximum(sheet, rows, column + 1) and not _is_maximum(sheet, rows, column + 2)
+        if all(_NUMBER.fullmatch(sheet.value(row, column) or "0") for row in rows)
+    ]
+    if len(columns) != 1:
+        raise PlanError(
+            f"the grade column is unclear: choose it with --column NAME. It has {_quoted(headings)}"
+        )
+    return columns[0]
+
+
+def _moodle_feedback_column(headings: Sequence[str], grade_column: int) -> int | None:
+    """In every language it is the last column, after the second "Last modified (...)"."""
+    last = max(column for column, heading in enumerate(headings) if heading)
+    is_date = [heading.endswith((")", "\uff09")) for heading in headings]
+    follows_dates = last - 1 > grade_column and is_date[last - 1] and not is_date[last]
+    if _find(headings, "Grade") is not None or not follows_dates:
+        return _find(headings, "Feedback comments")
+    return last
+
+
+def _maximum(cells: Sequence[str], points: Decimal | None) -> Decimal | None:
+    values = {parse_number(cell) for cell in cells if cell}
+    if not values:
+        return points
+    maximum = values.pop()
+    if values or not maximum:
+        if points:
+            return points
+        found = _quoted(sorted(set(cells))[:3])
+        raise PlanError(f"its maximum grade is unclear ({found}): give the maximum with --points N")
+    if points and points != maximum:
+        raise PlanError(f"its maximum grade is {maximum}, not {points}: leave out --points")
+    return maximum

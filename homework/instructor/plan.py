@@ -1,0 +1,120 @@
+"""This module is the first step of ``collect``: it decides what to grade and where each score goes."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from homework.grading.answer_trial import ASSIGNMENTS
+from homework.instructor import PlanError, printable
+from homework.instructor.archive import read_tree
+from homework.instructor.file_names import Platform
+from homework.instructor.gradebook import FULL_SCORE, Choices, Gradebook, Student, read_gradebook
+from homework.instructor.matching import identifiers_of, match
+from homework.instructor.sheet import MAX_SHEET_BYTES, parse_sheet
+from homework.instructor.submissions import Submission, Task, find_submissions, tasks_of
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """Everything that is decided before any student's code runs.
+
+    Attributes:
+        submissions: What each student or group submitted.
+        tasks: The rows of the table.
+        loose_files: The names of solution files that belong to no student.
+        gradebook: The gradebook to fill in, if there is one.
+        matches: The gradebook's rows for each submission, by its label.
+        overwrite: Whether existing grades and comments are replaced.
+    """
+
+    submissions: Sequence[Submission]
+    tasks: Sequence[Task]
+    loose_files: Sequence[str]
+    gradebook: Gradebook | None = None
+    matches: Mapping[str, Sequence[Student]] = field(default_factory=dict)
+    overwrite: bool = False
+
+
+def make_plan(source: Path, only: str | None, sheet: Path | None, choices: Choices, workdir: Path) -> Plan:
+    """Read the submissions and the gradebook, and match them.
+
+    Args:
+        source: The folder or zip file with the submissions.
+        only: The assignment to grade, or None for all of them.
+        sheet: The exported gradebook, if any. It requires ``only``.
+        choices: What the instructor specified about the gradebook.
+        workdir: A folder for unpacked files, which must exist for as long as the plan is used.
+
+    Raises:
+        PlanError: An input is unusable or ambiguous.
+    """
+    submissions, loose_files = find_submissions(read_tree(source, workdir))
+    if not submissions:
+        raise PlanError(f"{source} has no submissions: put each student's files into a folder of their own")
+    assignments = [only] if only else ASSIGNMENTS
+    tasks = [task for submission in submissions for task in tasks_of(submission, assignments)]
+    plan = Plan(submissions, tasks, loose_files)
+    if sheet is None or only is None:
+        return plan
+    try:
+        if not any(task.files or task.needs_review for task in tasks):
+            raise PlanError(
+                f"everybody would get 0, as no submission has {only}.py: check --only and {source}"
+            )
+        if sheet.stat().st_size > MAX_SHEET_BYTES:
+            raise PlanError("it is too large to be a gradebook: export it again")
+        gradebook = read_gradebook(
+            parse_sheet(sheet.read_bytes()), only, identifiers_of(submissions), choices
+        )
+        matches = match(submissions, gradebook)
+        graded = [
+            student for students in matches.values() for student in students if gradebook.has_grade(student)
+        ]
+        if graded and not choices.overwrite:
+            raise PlanError(
+                f'the column "{gradebook.headings[gradebook.grade_column]}" already has grades for '
+                f"{len(graded)} of these students: choose another with --column NAME, or add --overwrite"
+            )
+    except OSError as error:
+        raise PlanError(f"{sheet} cannot be read ({error.strerror}): give the exported CSV file") from error
+    except PlanError as error:
+        raise PlanError(f"{sheet}: {error}") from error
+    return replace(plan, gradebook=gradebook, matches=matches, overwrite=choices.overwrite)
+
+
+def describe(plan: Plan) -> Iterator[str]:
+    """Yield the lines that show a plan to the instructor."""
+    submissions = {submission.label: submission for submission in plan.submissions}
+    yield f"Plan (submissions: {len(submissions)})"
+    for task in plan.tasks:
+        submission = submissions[task.student]
+        line = f"  {task.student:24} {task.description or task.problem}"
+        if students := plan.matches.get(task.student):
+            line += f" -> {'; '.join(student.label for student in students)}"
+        elif submission.name.platform == Platform.GRADESCOPE:
+            line += printable(f"; by {', '.join(member[-1] for member in submission.members)}")
+        yield line
+    for name in plan.loose_files:
+        yield f'not graded, as it is in no student\'s folder: "{printable(name)}"'
+    yield from (f"late: {label}" for label, submission in submissions.items() if submission.name.late)
+    if plan.gradebook:
+        yield from _describe_gradebook(plan, plan.gradebook)
+
+
+def _describe_gradebook(plan: Plan, gradebook: Gradebook) -> Iterator[str]:
+    maximum = gradebook.grade_for(FULL_SCORE)
+    headings = [printable(heading) for heading in gradebook.headings]
+    yield f'grade column: "{headings[gradebook.grade_column]}", out of {maximum} points'
+    if gradebook.maximum is None:
+        yield f"the sheet states no maximum: if it is not {FULL_SCORE}, give it with --points N"
+    if gradebook.feedback_column is not None:
+        yield f'feedback column: "{headings[gradebook.feedback_column]}"'
+    elif gradebook.platform == Platform.MOODLE:
+        yield "no feedback column was found: if there is one, name it with --feedback-column NAME"
+    matched = {student.row for students in plan.matches.values() for student in students}
+    for student in gradebook.students:
+        if student.row not in matched:
+            yield f"handed in nothing: {student.label}"
+        elif gradebook.has_grade(student):
+            yield f"existing grade will be replaced: {student.label}"
+    yield from (f"not on the sheet: {label}" for label, students in plan.matches.items() if not students)

@@ -1,0 +1,138 @@
+"""This module is the third step of ``collect``: it turns outcomes into the texts and files for people."""
+
+import csv
+import html
+import io
+import re
+from collections.abc import Iterable, Iterator, Sequence
+
+from homework.grading.answer_trial import file_of, row_of
+from homework.grading.result import STEP_TITLES, Result
+from homework.instructor import printable
+from homework.instructor.gradebook import FULL_SCORE, Gradebook
+from homework.instructor.grading import Outcome
+from homework.instructor.plan import Plan
+from homework.instructor.similarity import similar_groups, similar_to_reference
+from homework.instructor.submissions import Task
+from lab.weeks import TOP, inside
+
+_MAX_SUMMARY = 300
+_MAX_FILE_NAME_BYTES = 120
+# A spreadsheet would compute such a cell, or turn it into a date or another number ("0815"). It leaves "4711"
+# alone. In many countries a semicolon begins a new cell.
+_CONVERTED = re.compile(
+    r"(?:^|(?<=;))(?=[=+@\-＝＋＠－].)|^(?=(?![1-9]\d{0,14}$)\d[\d.,:/ e+-]*$)", re.IGNORECASE
+)
+
+
+def summary(outcome: Outcome) -> str:
+    """Return the reason for a score in one line."""
+    if outcome.task.problem:
+        return outcome.task.problem
+    if outcome.result is None or outcome.needs_review:
+        return "no verdict: the grader ran out of time or was ended. Run collect again to retry"
+    return printable(outcome.result.summary)[:_MAX_SUMMARY] or "every promise held"
+
+
+def table_line(outcome: Outcome) -> str:
+    """Return an outcome as a line for the terminal."""
+    return f"{outcome.task.student:24} {outcome.task.assignment:8} {outcome.score:3}  {summary(outcome)}"
+
+
+def csv_table(outcomes: Iterable[Outcome]) -> bytes:
+    """Return the outcomes as a CSV file, sorted by student."""
+    text = io.StringIO()
+    table = csv.writer(text)
+    table.writerow(["student", "assignment", "score", "witness"])
+    for outcome in sorted(outcomes, key=lambda outcome: (outcome.task.student, outcome.task.assignment)):
+        task = outcome.task
+        table.writerow([_as_text(task.student), task.assignment, outcome.score, _as_text(summary(outcome))])
+    return text.getvalue().encode("utf-8-sig")  # without the byte order mark, Excel garbles names
+
+
+def filled_gradebook(plan: Plan, gradebook: Gradebook, outcomes: Iterable[Outcome]) -> bytes:
+    """Return the gradebook with the grades and comments. A score that needs a review is left out."""
+    changes: dict[int, dict[int, str]] = {}
+    for outcome in outcomes:
+        for student in () if outcome.needs_review else plan.matches[outcome.task.student]:
+            cells = changes[student.row] = {gradebook.grade_column: gradebook.grade_for(outcome.score)}
+            column = gradebook.feedback_column
+            if column is not None and (plan.overwrite or not gradebook.sheet.value(student.row, column)):
+                comment = "All tests passed." if outcome.score == FULL_SCORE else summary(outcome)
+                # Moodle displays a comment as HTML.
+                cells[column] = _as_text(html.escape(comment, quote=False))
+    return gradebook.sheet.with_cells(changes)
+
+
+def feedback_files(outcomes: Iterable[Outcome]) -> dict[str, str]:
+    """Return the text of one feedback file for each student, by a file name that is safe on any system."""
+    sections: dict[str, list[str]] = {}
+    for outcome in sorted(outcomes, key=lambda outcome: (outcome.task.student, outcome.task.assignment)):
+        sections.setdefault(outcome.task.student, []).append("\n".join(_feedback_lines(outcome)))
+    files: dict[str, str] = {}
+    taken: set[str] = set()
+    for student, texts in sections.items():
+        stem = re.sub(r"[^\w-]+", "_", student).encode()[:_MAX_FILE_NAME_BYTES].decode(errors="ignore")
+        while stem.casefold() in taken:
+            stem += "_"
+        taken.add(stem.casefold())
+        files[f"{stem}.txt"] = f"Feedback for {student}\n\n" + "\n\n".join(texts) + "\n"
+    return files
+
+
+def similarity_lines(tasks: Sequence[Task]) -> Iterator[str]:
+    """Yield a line for each group of similar solutions, and for each one that resembles the reference."""
+    for name in sorted({task.assignment for task in tasks if task.files}):
+        graded = [task for task in tasks if task.assignment == name and task.files]
+        solutions = {task.student: task.files[f"{name}.py"].read_bytes() for task in graded}
+        template, assignment = file_of(name).read_bytes(), row_of(name)
+        for group in similar_groups(solutions, template):
+            yield f"nearly the same, so read them: {' and '.join(group.students)}, {name}, {group.percent} %"
+        places = inside(TOP, file_of(name).parent, assignment.ours), file_of(name).parent / assignment.ours
+        if (reference := next((place for place in places if place.is_file()), None)) is None:
+            yield f"not compared with the reference, as {assignment.ours} is missing: {name}"
+            continue
+        functions = assignment.functions.split(", ")
+        similar = similar_to_reference(solutions, template, reference.read_bytes(), functions)
+        for student, percent in similar.items():
+            yield f"nearly the same as the reference: {student}, {name}, {percent} %"
+
+
+def _as_text(cell: str) -> str:
+    """In a spreadsheet, an apostrophe marks a cell as text."""
+    return _CONVERTED.sub("'", cell)
+
+
+def _feedback_lines(outcome: Outcome) -> Iterator[str]:
+    task = outcome.task
+    if not task.problem:
+        yield f"Assignment: {task.assignment}"
+        yield f"File: {task.description}"
+    yield "Score: none yet" if outcome.needs_review else f"Score: {outcome.score} of {FULL_SCORE}"
+    if task.problem or outcome.needs_review:
+        yield summary(outcome)
+    if outcome.result:
+        yield from _result_lines(outcome.result)
+
+
+def _result_lines(result: Result) -> Iterator[str]:
+    yield "\nSteps"
+    for step in result.steps:
+        yield f"  {STEP_TITLES[step.name]:12}{step.status}, {step.points} of {step.max_points} points"
+        if step.message and step.name != "cases":
+            yield f"      {printable(step.message)}"
+    yield "\nFunctions"
+    for function in result.functions:
+        status = function.status if function.status in ("passed", "failed") else f"failed ({function.status})"
+        points = f"{function.points:.1f} of {function.max_points:.1f} points"
+        yield f"  {printable(function.name):24}{status}, {points}"
+        details = {
+            "reason": function.message,
+            "input": function.input,
+            "expected": function.expected,
+            "got": function.got,
+        }
+        yield from (f"      {label + ':':10}{printable(text)}" for label, text in details.items() if text)
+    if result.counterexample:
+        yield "\nCounterexample"
+        yield from (f"  {printable(line)}" for line in result.counterexample.description.splitlines())

@@ -1,0 +1,57 @@
+"""These helpers build class archives and gradebooks, and provide a grader that runs no code."""
+
+import io
+import zipfile
+
+from homework.grading.result import Counterexample, FunctionResult, Result, StepResult
+
+MOODLE = (
+    'Identifier,"Full name",Group,Grade,"Maximum Grade","Last modified (grade)","Feedback comments"\r\n'
+    '"Participant 11","Student Øne",Red,,20.00,-,\r\n'
+    '"Participant 12","Student Two",Red,,20.00,-,\r\n'
+    '"Participant 13","Student Three",Blue,,20.00,-,\r\n'
+)
+CANVAS = (
+    "Student,ID,SIS User ID,SIS Login ID,Section,Essay (70),Quorum (71),Current Score\n"
+    "    Points Possible,,,,,10.00,50.00,(read only)\n"
+    '"One, Student",11,0012,student_a,A,8.50,,85.00\n'
+    '"Two, Student",12,0011,student_b,A,,,\n'
+)
+ONE = "Student Øne_11_assignsubmission_file/"
+TWO = "Student Two_12_assignsubmission_file/"
+
+
+def zipped(files):
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return packed.getvalue()
+
+
+class FakeRunner:
+    """Gives a solution the score that is its whole content. It prints nothing for any other content."""
+
+    def __init__(self):
+        self.graded = []
+
+    def run(self, task, _secret):
+        content = task.files[f"{task.assignment}.py"].read_text(encoding="utf-8")
+        self.graded.append(content)
+        if content == "interrupt":
+            raise KeyboardInterrupt
+        if not content.isdigit():
+            return ""
+        status, message = ("passed", "") if content == "100" else ("failed", "adopts accepts <old> versions")
+        row = FunctionResult(name="adopts", status=status, input="adopts(2, 1)", expected="False", got="True")
+        return Result(
+            assignment=task.assignment,
+            steps=(
+                StepResult(name="cases", status=status, points=int(content), max_points=100, message=message),
+            ),
+            functions=(row,),
+            counterexample=Counterexample(description="a stale read") if message else None,
+        ).model_dump_json()
+
+    def stop(self):
+        pass

@@ -1,0 +1,38 @@
+"""These tests check which solutions the similarity report names."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from homework.instructor.report import similarity_lines
+from homework.instructor.similarity import similar_groups
+from homework.instructor.submissions import Task
+from tests.conftest import ROOT
+from tests.homework import ANSWERS
+
+TEMPLATE = (ROOT / "homework" / "tasks.py").read_bytes()
+SOLUTION = ANSWERS["tasks"].RIGHT
+OTHERS = {name: ANSWERS[name].RIGHT.encode() for name in ("pair", "quorum", "register")} | {"bad": b"\xff("}
+
+
+@pytest.mark.parametrize("size", [2, 5, 30])
+@pytest.mark.parametrize("has_additions", [False, True])
+def test_renamed_copies_form_one_group_of_any_size(size, has_additions):
+    copies = {}
+    for number in range(size):
+        source = re.sub(r"\btask\b", f"item{number}", f"# copy {number}\n{SOLUTION}")
+        addition = f"\nunused = [{number}, 0, 0]\n" if has_additions else ""
+        copies[f"student_{number:02}"] = (source + addition).encode()
+    assert [group.students for group in similar_groups(copies | OTHERS, TEMPLATE)] == [list(copies)]
+
+
+def test_unchanged_templates_are_not_reported():
+    assert similar_groups({"a": TEMPLATE, "b": TEMPLATE}, TEMPLATE) == []
+
+
+def test_a_copy_of_the_reference_is_reported(tmp_path):
+    Path(tmp_path, "own.py").write_text(ANSWERS["pair"].RIGHT, encoding="utf-8")
+    files = {"student_a": ROOT / "app" / "consistency" / "quorum.py", "student_b": tmp_path / "own.py"}
+    tasks = [Task(student, "quorum", files={"quorum.py": file}) for student, file in files.items()]
+    assert list(similarity_lines(tasks)) == ["nearly the same as the reference: student_a, quorum, 100 %"]
