@@ -6,12 +6,13 @@ the archive, and this project is public.
 """
 
 import shutil
+import tempfile
 import zipfile
 from collections.abc import Collection
 from pathlib import Path
 
 from homework.grading.answer_trial import ASSIGNMENTS, PARTS, file_of, row_of
-from homework.grading.grader import run_cases
+from homework.grading.grader import InChildProcesses
 from homework.instructor import handout_texts
 from lab.weeks import EXAMPLES, inside
 from proof.mutants import ARCHIVE, TOP, copy_of_the_tree
@@ -55,7 +56,10 @@ zipimport.zipimporter(os.path.normpath(os.path.join(os.path.dirname(__file__), {
 
 def contains_answer(name: str) -> bool:
     """Return whether somebody has filled in any function of the assignment's file."""
-    return any(function.status != "unwritten" for function in run_cases(name, file_of(name)))
+    with tempfile.TemporaryDirectory(prefix="homework-") as workdir:
+        # The copy includes a course module in the current directory, which the project itself lacks.
+        functions = InChildProcesses(name, file_of(name), Path(workdir)).cases()
+    return any(function.status != "unwritten" for function in functions)
 
 
 def is_built_in(name: str) -> bool:

@@ -78,6 +78,17 @@ def test_a_course_module_is_handed_out_without_its_solution_in_plain_text(tmp_pa
     assert "successor is not written yet" in python("-m", "homework", cwd=tmp_path).stdout
 
 
+@pytest.mark.whole
+def test_a_course_module_in_the_current_directory_is_handed_out(tmp_path):
+    module = tmp_path / "module"
+    module.mkdir()
+    for file in (ROOT / "docs" / "examples" / "commit").glob("*.py"):
+        shutil.copyfile(file, module / file.name.replace("commit", "bank", file.stem != "two_phase_commit"))
+    command = "-m", "homework", "handout", tmp_path / "handout", "--only", "bank"
+    assert python(*command, cwd=module, env={"PYTHONPATH": str(ROOT)}).returncode == 0
+    assert "successor is not written yet" in python("-m", "homework", cwd=tmp_path / "handout").stdout
+
+
 def test_no_link_of_a_handout_leads_nowhere(handout):
     for page in handout.rglob("*.md"):
         for link in re.findall(r"\]\(([^)#\s:]+)[)#]", page.read_text("utf-8")):
