@@ -14,6 +14,7 @@ import uuid
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
+from typing import Any
 
 import requests
 from docker import DockerClient
@@ -56,7 +57,7 @@ def open_containers(project: Mapping[str, Path]) -> Iterator["ContainerRunner"]:
                 IMAGE, ["true"], labels=labels_of(run), mounts=[Mount(_PROJECT, None)], network_mode="none"
             )
             holder.put_archive(_PROJECT, _tar(project))
-            yield ContainerRunner(engine, run, holder.id)
+            yield ContainerRunner(engine, run, str(holder.id))
         finally:
             remove(engine, f"{RUN_LABEL}={run}")
 
@@ -88,7 +89,7 @@ class ContainerRunner:
                         return ""
                     container.start()
                     self._running.add(container)
-                connection = getattr(stdin, "_sock", stdin)  # the SDK's wrapper can only read
+                connection: Any = getattr(stdin, "_sock", stdin)  # the SDK's wrapper can only read
                 connection.sendall(os.fsencode(secret) + b"\n")
                 connection.shutdown(socket.SHUT_WR)
             with suppress(requests.RequestException):  # a timeout; a lost engine fails the next call, too

@@ -139,7 +139,8 @@ def read_gradebook(
             maximum_column = grade_column + 1
         maxima = [sheet.value(row, maximum_column) for row in rows]
         feedback_column = _moodle_feedback_column(headings, grade_column)
-        name_column = _find(headings, "Full name", default=id_column + 1)
+        is_english = _find(headings, "Identifier") is not None
+        name_column = _find(headings, "Full name", default=None if is_english else id_column + 1)
         details = [column for column in range(len(headings)) if column not in (id_column, grade_column)]
     else:
         grade_column = _named_column(headings, choices.column or "Grade", "--column")

@@ -97,6 +97,8 @@ def parse_sheet(content: bytes) -> Sheet:
         PlanError: The content is not such a file.
     """
     text, encoding = _decode(content)
+    if not text.strip("\ufeff \r\n"):
+        raise PlanError(f"it is empty: {_EXPORT_AGAIN}")
     tables = {separator: _split(text, separator) for separator in ",;\t|"}
     separator = max(tables, key=lambda candidate: _regularity(tables[candidate] or []))
     rows = tables[separator]
@@ -113,7 +115,7 @@ def _decode(content: bytes) -> tuple[str, str]:
     if content.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
         raise PlanError("it is a spreadsheet's own format: save it as CSV (UTF-8)")
     encoding = next((name for mark, name in _BYTE_ORDER_MARKS if content.startswith(mark)), "utf-8")
-    if encoding == "utf-8" and b"\0" in content[:100]:
+    if encoding == "utf-8" and content[:100].count(0) > len(content[:100]) // 10:
         encoding = "utf-16-le" if content.index(b"\0") % 2 else "utf-16-be"
     try:
         return content.decode(encoding), encoding

@@ -115,6 +115,7 @@ def test_existing_grades_are_replaced_on_request(fill):
         ({ONE + "pair.py": "1"}, MOODLE, {}, "--only"),
         (FROM_MOODLE, MOODLE.replace("Maximum Grade", "Scale"), {}, "scale"),
         (FROM_MOODLE, MOODLE.encode("utf-16")[:-1], {}, "cut off"),
+        (FROM_MOODLE, "\n", {}, "is empty"),
         (FROM_MOODLE, MOODLE + '"unclosed', {}, "quotation mark"),
         (FROM_MOODLE, zipped({"xl/workbook.xml": ""}), {}, "CSV"),
     ],
