@@ -33,6 +33,7 @@ FLAGS = {
     "minikube ssh": "",
     "minikube start": "--memory= --cpus= --container-runtime= --cni= --nodes=",
     "minikube status": "",
+    "minikube stop": "",
     "minikube unpause": "",
     "kubectl": "--context= -n= --namespace=",
     "kubectl annotate": "--all",
