@@ -1,67 +1,112 @@
 """python -m app.checker HISTORY.jsonl: which models the registers of a history kept, whoever wrote it."""
 
-import os
 import sys
 import time
 from collections.abc import Sequence
 
-from app.checker.command_line import USAGE, Parser, in_time, read_file, say
+from app.checker.assessment import Assessment, assess
+from app.checker.command_line import (
+    SUPPORTED_MODELS,
+    USAGE,
+    Parser,
+    add_history_arguments,
+    in_time,
+    load_recording,
+    say,
+)
 from app.checker.guarantees import GUARANTEES, judged
-from app.checker.history import HistoryError
-from app.checker.linearizability import check_registers
-from app.checker.verdict import substance
+from app.checker.history import History, HistoryError
+from app.checker.recording import Recording
 
 PROGRAM = globals().get("PROGRAM", "python -m app.checker")  # or as the laboratory was told to run it
 # As a demo ends.
 _STATUS = {"held": 0, "violated": 1, "in doubt": 4}
 _INTERRUPTED = 130
 _A_DAY_S = 86_400
+_MAX_LISTED_LINES = 20
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """The verdict: is every key linearizable? Then a line for each model. Returns a demo's status."""
-    parser = Parser(prog=PROGRAM, description="Which models the registers of a history kept.")
-    parser.add_argument("history", metavar="HISTORY.jsonl", help="what a demo's --history wrote; - for stdin")
+    return check_file(argv)[0]
+
+
+def check_file(argv: Sequence[str] | None = None) -> tuple[int, Assessment | None]:
+    """Run the command and print its report.
+
+    Args:
+        argv: The command's arguments; by default those of the process.
+
+    Returns:
+        The exit status, and the assessment unless the file was refused or the user interrupted the command.
+    """
+    parser = Parser(
+        prog=PROGRAM,
+        description="Check whether a history is linearizable, and which weaker consistency models it "
+        f"satisfies. {SUPPORTED_MODELS}",
+        epilog="Exit status: 0 held, 1 violated, 2 the input was refused, 4 in doubt (inconclusive).",
+    )
+    add_history_arguments(parser)
     parser.add_argument(
-        "--limit-s", type=float, default=10, metavar="S", help="for a search, and for all models (10)"
+        "--limit-s",
+        type=float,
+        default=10,
+        metavar="S",
+        help="time limit in seconds for linearizability, and again for the other models (default: 10)",
     )
     given = parser.parse_args(argv)
     if not 0 <= given.limit_s <= _A_DAY_S:
         parser.error(f"--limit-s takes seconds, from 0 to {_A_DAY_S}")
     try:
-        return _judge(given.history, given.limit_s)
+        try:
+            recording = load_recording(given.history)
+            deadline = time.monotonic() + given.limit_s
+            assessment = assess(
+                recording, given.initial_value, given.nil_reads, lambda _: time.monotonic() > deadline
+            )
+        except (HistoryError, OSError) as error:
+            why = error.strerror if isinstance(error, OSError) else error
+            say(f"checker: {given.history}: {why}", sys.stderr)
+            return USAGE, None
+        _report(recording, assessment, given.limit_s)
     except KeyboardInterrupt:
-        return _INTERRUPTED
+        return _INTERRUPTED, None
+    return _STATUS[assessment.verdict.outcome], assessment
 
 
-def _judge(name: str, limit_s: float) -> int:
+def _report(recording: Recording, assessment: Assessment, limit_s: float) -> None:
+    verdict, on_terminal = assessment.verdict, sys.stdout.isatty()
+    verdict_line = f"VERDICT {verdict.outcome}: {verdict.sentence}"
+    if recording.format:
+        say(f"FORMAT {recording.format}", sys.stdout)
+    # Scripts rely on the last line, and for this project's format on the first line too.
+    if on_terminal or not recording.format:
+        say(verdict_line, sys.stdout)
+    say(f"CHECKED {assessment.summary()}", sys.stdout)
+    if lines := sorted({line for line in map(recording.line_of, verdict.witness) if line}):
+        omitted = len(lines) - _MAX_LISTED_LINES
+        listed = ", ".join(map(str, lines[-_MAX_LISTED_LINES:]))
+        listed += f", and {omitted} earlier lines" if omitted > 0 else ""
+        say(f"WITNESS the operations invoked on line{'s' * (len(lines) > 1)} {listed}", sys.stdout)
+    if assessment.is_ambiguous:
+        say("the other models can't be judged: the file can be read in two ways", sys.stdout)
+    else:
+        _report_models(assessment.history, limit_s)
+    if not on_terminal:
+        say(verdict_line, sys.stdout)
+
+
+def _report_models(history: History, limit_s: float) -> None:
+    undecided = list(GUARANTEES)
     try:
-        whose, history = read_file(name)
-        deadline = time.monotonic() + limit_s
-        verdict = check_registers(history, lambda steps: time.monotonic() > deadline)
-    except (HistoryError, OSError) as error:
-        why = error.strerror if isinstance(error, OSError) else error
-        say(f"checker: {name}: {why}", sys.stderr)
-        return USAGE
-    verdict = verdict if whose else substance(history.operations, verdict)
-    last, open_questions = f"VERDICT {verdict.outcome}: {verdict.sentence}", list(GUARANTEES)
-    try:
-        if whose:
-            say(f"FORMAT {whose}", sys.stdout)
-        say(last, sys.stdout)
         for guarantee, finding in in_time(judged(history), limit_s):
             say(f"{guarantee} {finding.verdict}: {finding.sentence}", sys.stdout)
-            open_questions.remove(guarantee)
-        for guarantee in open_questions:
-            late = f"not within {limit_s:g} s (--limit-s gives it more)"
-            say(f"{guarantee} undecided: {late}", sys.stdout)
+            undecided.remove(guarantee)
     except HistoryError as error:
         say(f"the other models can't be judged: {error}", sys.stdout)
-    except BrokenPipeError:  # `head -1` has what it wants
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-    if not sys.stdout.isatty():  # a script takes the last line
-        say(last, sys.stdout)
-    return _STATUS[verdict.outcome]
+        return
+    for guarantee in undecided:
+        say(f"{guarantee} undecided: not within {limit_s:g} s (--limit-s gives it more)", sys.stdout)
 
 
 if __name__ == "__main__":

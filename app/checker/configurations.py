@@ -10,12 +10,15 @@ an operation ends that has no place yet, and
   as good as any, and an order that needs fewer of them can go on in any way in which one with more can
 """
 
+# ruff: noqa: SLF001 (a search reads and sets the private state of its own forks)
+
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Sequence
+from copy import copy
 from dataclasses import replace
 from itertools import accumulate
-from typing import TypeAlias
+from typing import Self, TypeAlias
 
 from app.checker.history import Operation, Value
 from app.checker.models import fewest
@@ -30,6 +33,7 @@ _Found: TypeAlias = tuple[Value, int, int, _Order]
 
 WIDER = (30, 300, math.inf)  # configurations, in one attempt after the other
 _TELLABLE = 20  # operations
+_CHECKPOINT_EVENTS = 256  # how often the search keeps its state, to resume there for an explanation
 _A_PART = 5_000  # steps, for each part of a history that is tried as evidence
 
 
@@ -64,6 +68,9 @@ class Configurations:
         self._width = len(self._operations).bit_length() + 1
         self._guards = 0
         self._written, self._compared = dict[Value, None](), set[Value]()  # by these
+        self._bits: dict[int, int] = {}  # of the operations under way, by their index
+        self._events: list[tuple[float, bool, int]] = []  # the time, whether it is an end, and the index
+        self._checkpoints: list[Configurations] = []
 
     def order(self) -> list[Operation]:
         """One that explains all that has ended, without the misfits."""
@@ -76,25 +83,79 @@ class Configurations:
 
     def misfits(self) -> Iterator[Operation]:
         """As they end, those that have no place in any order; the others are ordered without them."""
-        events: list[tuple[float, bool, int]] = []
         for number, one in enumerate(self._operations):
-            events += [(one.invoked_ns, False, number), (one.ended_ns, True, number)]
-        bits: dict[int, int] = {}
-        for moment, ends, number in sorted(events):
-            one = self._operations[number]
-            if moment == math.inf:
-                return
-            if ends:
-                bit = bits.pop(number)
-                if not self._end(bit):
-                    yield one
-                del (self._changes if _changes(one) else self._reads)[bit]
-            elif one.ended_ns < math.inf:
-                taken = sum(bits.values())
-                bits[number] = ~taken & taken + 1  # the lowest that is free
-                self._begin(one, bits[number])
-            else:
-                self._never_ends(one)
+            self._events.append((one.invoked_ns, False, number))
+            if one.ended_ns < math.inf:
+                self._events.append((one.ended_ns, True, number))
+        self._events.sort()
+        for position, (_, ends, number) in enumerate(self._events):
+            if position % _CHECKPOINT_EVENTS == 0:
+                self._checkpoints.append(self._fork())
+            if not self._advance(self._operations[number], number, ends):
+                yield self._operations[number]
+
+    def possible_values(self, misfit: Operation) -> tuple[list[Value], bool]:
+        """Find the values that a read could have returned in place of the first misfit.
+
+        Args:
+            misfit: The operation that :meth:`misfits` has just yielded, as its first.
+
+        Returns:
+            The values, and whether it is certain that no other value was possible.
+        """
+        index = next(index for index, operation in enumerate(self._operations) if operation is misfit)
+        start = bisect_left(self._events, (misfit.invoked_ns, False, index))
+        end = bisect_left(self._events, (misfit.ended_ns, True, index))
+        before = self._checkpoints[start // _CHECKPOINT_EVENTS]._fork()
+        before._enough = lambda _: False  # these steps have been taken once, so they are bounded
+        for _, ends, number in self._events[start - start % _CHECKPOINT_EVENTS : start]:
+            before._advance(self._operations[number], number, ends)
+
+        current = {value for value, _ in self._orders}
+        candidates = [value for value in _candidates(self._operations, misfit) if not _fits(misfit, value)]
+        possible, exhaustive, steps_left = [], True, _A_PART
+        for value in candidates:
+            if value in current:
+                possible.append(value)
+                continue
+            read, trial = replace(misfit, op="read", value=value, expected=None), before._fork()
+            trial._steps, trial._enough = _A_PART - steps_left, lambda steps: steps > _A_PART
+            try:
+                if steps_left > 0 and all(
+                    trial._advance(read if number == index else self._operations[number], number, ends)
+                    for _, ends, number in self._events[start : end + 1]
+                ):
+                    possible.append(value)
+                else:
+                    exhaustive &= steps_left > 0 and trial.complete
+            except Undecided:
+                exhaustive = False
+            steps_left = _A_PART - trial._steps
+        return possible, exhaustive
+
+    def _fork(self) -> Self:
+        """Return a search that continues independently. Orders are never changed, so they are shared."""
+        fork = copy(self)
+        fork._bits, fork._changes, fork._reads = dict(self._bits), dict(self._changes), dict(self._reads)
+        fork._written, fork._compared = dict(self._written), set(self._compared)
+        fork._endless = {effect: (first, list(alike)) for effect, (first, alike) in self._endless.items()}
+        fork._checkpoints = []
+        return fork
+
+    def _advance(self, operation: Operation, number: int, ends: bool) -> bool:
+        """Process the start or the end of an operation. Returns False if it ends without a place."""
+        if ends:
+            bit = self._bits.pop(number)
+            has_place = self._end(bit)
+            del (self._changes if _changes(operation) else self._reads)[bit]
+            return has_place
+        if operation.ended_ns < math.inf:
+            taken = sum(self._bits.values())
+            self._bits[number] = ~taken & taken + 1  # the lowest that is free
+            self._begin(operation, self._bits[number])
+        else:
+            self._never_ends(operation)
+        return True
 
     def _begin(self, one: Operation, bit: int) -> None:
         if _changes(one):
@@ -191,6 +252,16 @@ def _fits(one: Operation, value: Value) -> bool:
     return one.op == "write" or value == (one.expected if one.op == "cas" else one.value)
 
 
+def _candidates(operations: Sequence[Operation], read: Operation) -> list[Value]:
+    """Return the values that were written in time for the read and not certainly overwritten before it."""
+    changes = [operation for operation in operations if _changes(operation) and not read.precedes(operation)]
+    overwritten = max((change.invoked_ns for change in changes if change.precedes(read)), default=-math.inf)
+    initial: list[Value] = [None] if overwritten == -math.inf else []
+    return list(
+        dict.fromkeys(initial + [change.value for change in changes if change.ended_ns >= overwritten])
+    )
+
+
 def not_ordered(operations: Sequence[Operation], say: Wording, enough: Enough) -> Verdict | None:
     """Why the operations on one key, in the order of their invocation, have no order; None if they have."""
     for most in WIDER:
@@ -205,7 +276,9 @@ def not_ordered(operations: Sequence[Operation], say: Wording, enough: Enough) -
             these = "this operation" if len(guilty) == 1 else f"these {len(guilty)} operations"
             why = f"no order explains {these}, and nothing else can have written what they read"
             told = f": {', '.join(map(say.lasted, guilty))}" if len(guilty) <= _TELLABLE else ""
-            return violated(f"{why}{told}", *guilty)
+            possible, exhaustive = search.possible_values(misfit)
+            explanation = say.first_unexplained(misfit, possible, exhaustive=exhaustive)
+            return violated(f"{why}{told}. {explanation}", *guilty)
     return Verdict(
         "in doubt", "in the time given no order was found that explains what was read, nor excluded"
     )

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Any, Literal, TypeAlias, get_args
 
-from app.checker.history import FaultEvent, History, Operation, answered_reads, effective
+from app.checker.history import INITIAL_WRITER, FaultEvent, History, Operation, answered_reads, effective
 from app.checker.linearizability import not_linearizable
 from app.checker.models import BUDGET, MODELS, Name, Versions, asked, broken, recorded_versions
 from app.checker.register_history import RegisterHistory, one_at_a_time, sources_of, unwritten_reads
@@ -144,7 +144,10 @@ def _complaint(
 def _shown(operations: Sequence[Operation]) -> int:
     """How many of them are known to have happened: the others, refused or never heard of, show nothing."""
     seen = {(read.key, read.value) for read in answered_reads(operations)}
-    return sum(one.outcome == "ok" or (one.key, one.value) in seen for one in effective(operations))
+    recorded = [operation for operation in effective(operations) if operation.process != INITIAL_WRITER]
+    return sum(
+        operation.outcome == "ok" or (operation.key, operation.value) in seen for operation in recorded
+    )
 
 
 def _finding(guarantee: Guarantee, asked: int, complaints: Sequence[Verdict], history: History) -> Finding:

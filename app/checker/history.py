@@ -24,6 +24,7 @@ Action: TypeAlias = Literal["write", "read", "cas", "miss"]
 Outcome: TypeAlias = Literal["ok", "refused", "unknown"]
 
 NEMESIS = "nemesis"
+INITIAL_WRITER = "(initial value)"  # the process of a write that stands for a register's initial value
 
 
 class HistoryError(ValueError):

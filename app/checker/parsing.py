@@ -30,7 +30,7 @@ def read_history(lines: Iterable[str]) -> History:
 def from_json(line: str) -> Operation | FaultEvent:
     """The operation or the fault that one line tells of."""
     try:
-        fields = json.loads(line, object_pairs_hook=_once)
+        fields = json.loads(line, object_pairs_hook=unique_fields)
     except HistoryError:
         raise
     except (ValueError, RecursionError) as exc:
@@ -57,7 +57,7 @@ def from_json(line: str) -> Operation | FaultEvent:
     )
 
 
-def _once(fields: list[tuple[str, Any]]) -> dict[str, Any]:
+def unique_fields(fields: list[tuple[str, Any]]) -> dict[str, Any]:
     """An object's fields; of two with one name JSON's own reader would take the last and say nothing."""
     found = dict(fields)
     if len(found) < len(fields):

@@ -6,15 +6,16 @@ end, one that comes after it with the moment of its beginning: so the two times 
 
 import json
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from app.checker.history import Operation
+from app.checker.history import Operation, Value
 
 # What holds of a linearizable register. Not "the newest completed write": a read may also return one that was
 # never answered.
 ONE_COPY = "the answers are those of a single copy"
 _LONGEST = 40
+_MAX_LISTED_VALUES = 10
 _TELLABLE = 12  # operations: no one follows a longer story
 
 
@@ -73,6 +74,26 @@ class Wording:
         did = {"read": "read", "miss": "found another value than"}.get(operation.op, "wrote")
         ended = (operation.ended_ns - self.start_ns) / 1e9
         return f"{operation.process} {did} {what} from {began:.3f} to {ended:.3f} s"
+
+    def first_unexplained(self, operation: Operation, possible: Sequence[Value], *, exhaustive: bool) -> str:
+        """Name the first operation that no order explains, and the values that were possible instead.
+
+        Args:
+            operation: A read or a compare-and-set.
+            possible: The values that the register could have held while the operation was in progress.
+            exhaustive: Whether it is certain that no other value was possible.
+        """
+        values = [quoted(value) for value in possible[:_MAX_LISTED_VALUES]]
+        if len(possible) > len(values):
+            values.append(counted(len(possible) - len(values), "other value"))
+        listed = f"{', '.join(values[:-1])} or {values[-1]}" if len(values) > 1 else values[0]
+        register = f"could only hold {listed}"
+        if not exhaustive:
+            register = f"could hold {listed} (the search for other values was cut short)"
+        return (
+            f"The first operation that no order can explain: {self.lasted(operation)}. "
+            f"At that point the register {register}"
+        )
 
     def told(self, operations: Iterable[Operation]) -> str:
         """Operations as the textbooks draw them, process by process; first comes who did the last of them."""

@@ -4,10 +4,21 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from app.checker.command_line import STANDARD_INPUT, USAGE, Parser, read_file, say
+from app.checker.assessment import Assessment, assess
+from app.checker.command_line import (
+    STANDARD_INPUT,
+    SUPPORTED_MODELS,
+    USAGE,
+    Parser,
+    add_history_arguments,
+    load_recording,
+    say,
+)
 from app.checker.history import History, HistoryError
 from app.checker.linearizability import check_registers
+from app.checker.recording import Recording
 from app.checker.timeline.chapters import Chapter, page
+from app.checker.verdict import Verdict
 from app.checker.wording import counted
 
 PROGRAM = globals().get("PROGRAM", "python -m app.checker.timeline")  # or as the laboratory was told to
@@ -17,15 +28,16 @@ _MOST_CHAPTERS = 6
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Write the page; returns the exit status: 0, or 2 with one line for what can't be read or written."""
-    parser = Parser(prog=PROGRAM, description="A history as one HTML page.")
-    parser.add_argument("history", metavar="HISTORY.jsonl", help="what a demo's --history wrote; - for stdin")
+    parser = Parser(prog=PROGRAM, description=f"Draw a history as one HTML page. {SUPPORTED_MODELS}")
+    add_history_arguments(parser)
     parser.add_argument("out", metavar="OUT.html", type=Path)
     given = parser.parse_args(argv)
     if given.out.exists() and Path(given.history).exists() and given.out.samefile(given.history):
         return _refused(f"{given.out} is the history itself: name another file for the page")
     try:
-        _, history = read_file(given.history)
-        chapters = chapters_of(history)
+        recording = load_recording(given.history)
+        assessment = assess(recording, given.initial_value, given.nil_reads)
+        chapters = assessed_chapters(assessment)
         source = "standard input" if given.history == STANDARD_INPUT else Path(given.history).name
         text = page(source, chapters)
         given.out.write_text(text, encoding="utf-8", newline="\n")
@@ -33,19 +45,36 @@ def main(argv: Sequence[str] | None = None) -> int:
         return _refused(f"{given.history}: {error}")
     except OSError as error:
         return _refused(f"{error.filename or given.out}: {error.strerror or error}")
-    size = counted(len(history.operations), "operation")
+    size = counted(len(recording.history.operations), "operation")
     say(f"{given.out}: {size}; open it in a browser", sys.stdout)
     return 0
 
 
-def chapters_of(history: History) -> list[Chapter]:
-    """One for each folder of keys (a/x and a/y are in a), judged as registers; without folders, one."""
+def assessed_chapters(assessment: Assessment) -> list[Chapter]:
+    """Return the chapters of a checked file. An ambiguous file is one chapter, whose verdict says so."""
+    if assessment.is_ambiguous:
+        return [Chapter("history", assessment.history, assessment.verdict)]
+    return chapters_of(assessment.history, assessment.verdict)
+
+
+def chapters_of(history: History, verdict: Verdict | None = None) -> list[Chapter]:
+    """One for each folder of keys (a/x and a/y are in a), judged as registers; without folders, one.
+
+    Args:
+        history: The history to draw.
+        verdict: The verdict on the whole history, if it is known already.
+    """
     folders = dict.fromkeys(key.partition("/")[0] for key in history.by_key() if "/" in key)
     everything = all("/" in key for key in history.by_key())
     if not everything or not 1 < len(folders) <= _MOST_CHAPTERS:
-        return [Chapter("history", history, check_registers(history))]
+        return [Chapter("history", history, verdict or check_registers(history))]
     parts = [(folder, _part(history, f"{folder}/")) for folder in folders]
-    return [Chapter(folder, part, check_registers(part)) for folder, part in parts]
+    return [Chapter(folder, part, _part_verdict(part)) for folder, part in parts]
+
+
+def _part_verdict(part: History) -> Verdict:
+    # A format name selects the rule for any tool's history: one successful operation is enough for "held".
+    return assess(Recording(part, format="a folder of keys")).verdict
 
 
 def _part(history: History, prefix: str) -> History:

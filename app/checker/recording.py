@@ -1,0 +1,31 @@
+"""A recording is a history that was read from a file, with an account of everything else in the file."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from app.checker.history import History, Operation
+
+
+@dataclass(frozen=True, slots=True)
+class Recording:
+    """The contents of a history file.
+
+    Attributes:
+        history: The operations and faults. A successful read of nil counts as a read of the value null.
+        format: A description of the file's format, or "" for this project's own format.
+        left_out: The number of entries that are neither an operation nor a fault, by their description.
+        lines: The line of each invocation by its ``invoked_ns``, for the formats of other tools.
+        nil_is_ambiguous: Whether a read of nil can also mean that the client does not know what it read.
+        sorted_by_time: The same entries in the order of their times, if the file has them in another order.
+    """
+
+    history: History
+    format: str = ""
+    left_out: Mapping[str, int] = field(default_factory=dict)
+    lines: Mapping[int, int] = field(default_factory=dict)
+    nil_is_ambiguous: bool = False
+    sorted_by_time: History | None = None
+
+    def line_of(self, operation: Operation) -> int | None:
+        """Return the line on which an operation was invoked, if it is known."""
+        return self.lines.get(operation.invoked_ns)
