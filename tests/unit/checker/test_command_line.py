@@ -4,6 +4,7 @@ import io
 import itertools
 import subprocess
 import sys
+from dataclasses import replace
 from threading import Event
 from unittest.mock import MagicMock
 
@@ -39,18 +40,28 @@ def test_the_first_and_the_last_line_are_the_verdict_and_the_status_is_that_of_a
     history, status, verdict, tmp_path, capsys
 ):
     assert judged("\n".join(history.lines()), tmp_path) == status
-    first, *models, last = capsys.readouterr().out.splitlines()
+    first, checked, *models, last = capsys.readouterr().out.splitlines()
+    assert checked.startswith(f"CHECKED {len(history.operations)} operations")
     assert first == last
     assert first.startswith(verdict)
     assert len(models) == len(GUARANTEES)
 
 
-@pytest.mark.parametrize(("version", "status"), [((18, ""), 0), (None, 1)])
-def test_what_was_there_before_the_first_write_is_known_by_its_version(version, status, tmp_path, capsys):
-    """So begin the histories of the easy demo of release 10.1; who invents a value has no version for it."""
-    history = [read("replica-1", 1024, 0, 0, version=version), write("ada", 3001, 1, 2, version=(26, ""))]
-    assert judged("\n".join(one.to_json() for one in history), tmp_path) == status
-    assert ("read 1024 at 0.000 s, which nobody ever wrote" in capsys.readouterr().out) == (status == 1)
+@pytest.mark.parametrize(
+    ("change", "status"),
+    [
+        ({}, 0),
+        ({"version": None}, 1),
+        ({"version": (18, "client-1")}, 1),
+        ({"key": "x"}, 1),
+        ({"value": 7}, 1),
+        ({"returned_ns": 5}, 1),
+    ],
+    ids=str,
+)
+def test_only_the_easy_demo_of_release_10_1_may_read_an_unwritten_value(change, status, tmp_path):
+    first = replace(read("replica-1", 1024, 0, 0, version=(18, "")), key="full/chunk_size")
+    assert judged(replace(first, **change).to_json(), tmp_path) == status
 
 
 @pytest.mark.parametrize("on_a_terminal", [False, True])
@@ -67,9 +78,9 @@ def test_the_verdict_does_not_wait_for_the_models_and_these_not_for_ever(
     monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(screen, "utf-8"))
     monkeypatch.setattr(sys.stdout, "isatty", lambda: on_a_terminal)
     assert judged("\n".join(STALE.lines()), tmp_path, "--limit-s=0") == 1
-    first, *models = screen.getvalue().decode().splitlines()
+    first, checked, *models = screen.getvalue().decode().splitlines()
     assert first.startswith("VERDICT violated: ")
-    assert seen == [f"{first}\n".encode()]
+    assert seen == [f"{first}\n{checked}\n".encode()]
     undecided = [f"{name} undecided: not within 0 s (--limit-s gives it more)" for name in GUARANTEES]
     assert models == undecided + [first] * (not on_a_terminal)
 
@@ -79,8 +90,9 @@ def test_who_has_heard_enough_may_interrupt_it(tmp_path, monkeypatch):
     assert judged("\n".join(HELD.lines()), tmp_path) == 130
 
 
-def test_who_reads_but_the_first_line_hears_no_complaint(tmp_path):
-    (tmp_path / "history.jsonl").write_text("\n".join(HELD.lines()), encoding="utf-8")
+@pytest.mark.parametrize("history", [HELD, History.of([WRITTEN[0], write("client-1", "v1", 2, 3)])])
+def test_a_closed_pipe_causes_no_traceback(history, tmp_path):
+    (tmp_path / "history.jsonl").write_text("\n".join(history.lines()), encoding="utf-8")
     command = [sys.executable, "-m", "app.checker", str(tmp_path / "history.jsonl")]
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         assert process.stdout
