@@ -15,7 +15,7 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - run: make site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with: {path: site}
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

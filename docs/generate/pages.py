@@ -23,6 +23,7 @@ MERMAID = TOP / ".venv" / "mermaid.min.js"  # the Makefile fetches it
 Draw = Callable[[str], str]
 
 _TEMPLATE = (Path(__file__).parent / "document.html").read_text(encoding="utf-8")
+_ADDITION = "<!-- addition -->"
 _HEADING = re.compile(r"<(h\d)>(.*)</h\d>")
 _LINK = re.compile(r'(href|src)="(?!\w+:|#)([^"#]+)(#[^"]*)?"')
 
@@ -71,6 +72,7 @@ def page(
         ahead: the first links of each page.
     """
     markdown = MarkdownIt("commonmark").enable("table")
+    additions: list[str] = []  # their links are final, so they are inserted after the others are rewritten
 
     def fence(tokens, place, options, environment) -> str:  # type: ignore[no-untyped-def] # markdown-it's own
         if tokens[place].info == "mermaid":
@@ -80,11 +82,14 @@ def page(
             if tokens[place].info == "sh"
             else ""
         )
-        return f"<pre>{html.escape(tokens[place].content)}</pre>\n{after}"
+        additions.append(after)
+        return f"<pre>{html.escape(tokens[place].content)}</pre>\n{_ADDITION}"
 
     markdown.add_render_rule("fence", lambda _, *arguments: fence(*arguments))
     text = (TOP / source).read_text(encoding="utf-8")
     body = _LINK.sub(lambda link: _led(source, link, code), _HEADING.sub(_named, markdown.render(text)))
+    for addition in additions:
+        body = body.replace(_ADDITION, addition, 1)
     title = text.partition("\n")[0].lstrip("# ")
     return framed(source, title, body, ahead)
 

@@ -21,13 +21,16 @@ from typing import Any
 
 import markupsafe
 
-from docs.generate import pages
+from docs.generate import pages, site_links
 from docs.generate.in_tab import address
+from docs.generate.site_output import BuildError, check_node, replacing
+from docs.generate.site_timeline import timeline_frame
 from homework.grading.answer_trial import ASSIGNMENTS, file_of
+from homework.instructor.handout import contains_answer
 from lab.demos import CLAIMS, DEMOS
 from lab.weeks import scripts
 from proof import browser
-from proof.mutants import EXERCISES, apply, copy_of_the_tree, unseal
+from proof.mutants import ARCHIVE, EXERCISES, apply, copy_of_the_tree, unseal
 
 TOP = Path(__file__).resolve().parents[2]
 SOURCE, INTO, CACHE = TOP / "lab" / "tab", TOP / "site", TOP / ".venv" / "tab"
@@ -77,7 +80,24 @@ def modules(files: Iterable[str]) -> list[str]:
     return sorted(name for name in names if "/" not in name and "__pycache__" not in name)
 
 
-def python() -> None:
+def is_copy_of_assignment(file: Path) -> bool:
+    """Tell whether a file such as ``quorum_solved.py`` or ``quorum.py.orig`` lies next to an assignment.
+
+    Such a file may hold an answer, and no page needs it, so the site leaves it out.
+    """
+    if not file.is_file() or file in map(file_of, ASSIGNMENTS):
+        return False
+    if file.parent == TOP / "homework":
+        return any(name in file.name.lower() for name in ASSIGNMENTS)
+    # A course module's other files are named after its assignment, too, so only backup copies count there.
+    return any(
+        file.match(f"{file_of(name).parent.name}/{name}{ending}")
+        for name in ASSIGNMENTS
+        for ending in (".py?*", " *.py")
+    )
+
+
+def python(into: Path) -> None:
     """Python, its packages and the project in three parts: what runs it, what a demo imports, the rest."""
     work, pyodide = CACHE / "work", CACHE / "node_modules" / "pyodide"
     shutil.rmtree(work, ignore_errors=True)
@@ -94,6 +114,9 @@ def python() -> None:
     for part in PROJECT:
         ignored = others if part == "lab" else shutil.ignore_patterns("__pycache__")
         shutil.copytree(TOP / part, work / "project" / part, ignore=ignored)
+    for file in [*(work / "project").rglob("*")]:
+        if is_copy_of_assignment(TOP / file.relative_to(work / "project")):
+            file.unlink()
     unseal(work / "project")
     for file in (*TOP.glob("demo_*.py"), TOP / "Makefile"):
         shutil.copy(file, work / "project")
@@ -108,15 +131,15 @@ def python() -> None:
                 file.read_bytes()
             )
     first["/late.json"] = json.dumps(modules(rest)).encode()
-    packed(first, INTO / "tab" / "first.pack")
-    packed(rest, INTO / "tab" / "rest.pack")
+    packed(first, into / "tab" / "first.pack")
+    packed(rest, into / "tab" / "rest.pack")
     machine = (pyodide / "pyodide.asm.wasm").read_bytes()
-    (INTO / "tab" / "machine.pack").write_bytes(gzip.compress(machine, mtime=0))
-    for name in ("pyodide.mjs", "pyodide.asm.mjs"):
-        shutil.copy(pyodide / name, INTO / "tab")
-    sizes = {pack.name: pack.stat().st_size for pack in INTO.glob("tab/*.pack")}
+    (into / "tab" / "machine.pack").write_bytes(gzip.compress(machine, mtime=0))
+    for name in ("pyodide", "pyodide.asm"):  # nginx and Windows do not serve .mjs as JavaScript
+        shutil.copy(pyodide / f"{name}.mjs", into / "tab" / f"{name}.js")
+    sizes = {pack.name: pack.stat().st_size for pack in into.glob("tab/*.pack")}
     lock = json.loads((pyodide / "pyodide-lock.json").read_bytes()) | {"packages": {}}
-    (INTO / "tab" / "packs.json").write_text(json.dumps({"sizes": sizes, "lock": lock}), encoding="utf-8")
+    (into / "tab" / "packs.json").write_text(json.dumps({"sizes": sizes, "lock": lock}), encoding="utf-8")
 
 
 def is_known(file: Path, known: set[Path]) -> bool:
@@ -137,7 +160,7 @@ def exercises() -> dict[str, Any]:
     page = TOP / "docs" / "break-it-yourself.md"
     text = page.read_text(encoding="utf-8") if page.is_file() else ""  # a handout has none
     files, changed = dict[str, dict[str, str]](), []
-    pattern = r"^## \d\. ([^\n]+)(?:(?!^## ).)+?docs/exercises/(\w+)\.patch"
+    pattern = r"^## \d+\. ([^\n]+)(?:(?!^## ).)+?docs/exercises/(\w+)\.patch"
     for title, name in re.findall(pattern, text, flags=re.M | re.S):
         patch = TOP / "docs" / "exercises" / f"{name}.patch"
         with TemporaryDirectory() as den:
@@ -148,7 +171,7 @@ def exercises() -> dict[str, Any]:
     return {"files": files, "exercises": changed}
 
 
-def runs() -> None:
+def runs(into: Path) -> None:
     """Those with a run in them."""
     shipped = {script: (name, CLAIMS[name]) for name, script in DEMOS.items()}
     others = {str(file.relative_to(TOP)): (name, file.name) for name, file in scripts().items()}
@@ -158,31 +181,38 @@ def runs() -> None:
     )
     assignments = {name: file_of(name).read_text(encoding="utf-8") for name in ASSIGNMENTS}
     for name, told in {"exercises": exercises(), "assignments": assignments}.items():
-        (INTO / "tab" / f"{name}.json").write_text(json.dumps(told), encoding="utf-8")
+        (into / "tab" / f"{name}.json").write_text(json.dumps(told), encoding="utf-8")
     for file in SOURCE.iterdir():
-        if file.suffix in (".js", ".css") or file.name == "timeline.html":
-            shutil.copy(file, INTO / "tab")
+        if file.suffix in (".js", ".css") and file.name != "timeline.js":
+            shutil.copy(file, into / "tab")
         elif file.suffix == ".html":
             text = file.read_text(encoding="utf-8").replace("<!-- demos -->", demos)
-            (INTO / file.name).write_text(text, encoding="utf-8")
-    bundle = ["--bundle", "--minify", "--format=esm", f"--outfile={INTO / 'tab' / 'editor.js'}"]
-    shutil.copy(SOURCE / "editor.js", CACHE)
-    subprocess.run(
-        [CACHE / "node_modules/.bin/esbuild", "--log-level=warning", CACHE / "editor.js", *bundle], check=True
-    )
+            (into / file.name).write_text(text, encoding="utf-8")
+    frame = timeline_frame((SOURCE / "timeline.js").read_text(encoding="utf-8"))
+    (into / "tab" / "timeline.html").write_text(frame, encoding="utf-8")
+    shutil.copy(SOURCE / "editor.js", CACHE)  # next to the packages that it imports
+    bundle(CACHE / "editor.js", "esm", into / "tab")
+    bundle(SOURCE / "startup.js", "iife", into / "tab")
 
 
-def docs(program: str | None) -> None:
+def bundle(script: Path, script_format: str, folder: Path) -> None:
+    """Write a script and all its imports as one file, either as a module (esm) or a classic script (iife)."""
+    options = ["--bundle", "--minify", f"--format={script_format}", f"--outfile={folder / script.name}"]
+    subprocess.run([CACHE / "node_modules/.bin/esbuild", "--log-level=warning", script, *options], check=True)
+
+
+def docs(into: Path, program: str | None) -> None:
     """With the code that they link, and a button for each command that runs in a tab."""
-    pages.write(INTO, program, code="code/{}.html", behind=buttons, ahead=RUNS)
-    about = INTO / "docs" / "tab.html"
+    pages.write(into, program, code="code/{}.html", behind=buttons, ahead=RUNS)
+    about = into / "docs" / "tab.html"
     led = re.sub(
         r"<code>(\w+\.html[^<]*)", r'<code><a href="../\1">\1</a>', about.read_text(encoding="utf-8")
     )
     about.write_text(led, encoding="utf-8")
-    texts = [page.read_text(encoding="utf-8") for page in INTO.rglob("*.html")]
+    texts = [page.read_text(encoding="utf-8") for page in into.rglob("*.html")]
     linked = {Path(link) for text in texts for link in re.findall(r'"(?:\.\./)*code/([^"#]+)\.html', text)}
     inside = {file.relative_to(TOP) for link in linked for file in (TOP / link).glob("*.*") if file.is_file()}
+    inside = {file for file in inside if not is_copy_of_assignment(TOP / file)}
     for file in linked | inside:
         body = (
             f"<pre>{html.escape((TOP / file).read_text(encoding='utf-8'))}</pre>"
@@ -192,7 +222,7 @@ def docs(program: str | None) -> None:
         for one in sorted(inside):
             if one.parent == file:
                 body += f'<p><a href="{file.name}/{one.name}.html">{one.name}</a></p>'
-        target = INTO / "code" / f"{file}.html"
+        target = into / "code" / f"{file}.html"
         target.parent.mkdir(parents=True, exist_ok=True)
         text = pages.framed(Path("code", file), str(file), f"<h1>{file}</h1>{body}", RUNS)
         target.write_text(text, encoding="utf-8")
@@ -204,7 +234,7 @@ def buttons(commands: str, home: str) -> str:
     return f"<p>In this tab: {' · '.join(links)}</p>" if found else ""
 
 
-def licences() -> None:
+def licences(into: Path) -> None:
     """Of what is shipped, beside it. Python's own is that of typing_extensions."""
     shipped = [
         *(CACHE / "work" / "packages").glob("*.dist-info"),
@@ -219,25 +249,65 @@ def licences() -> None:
             if re.match("(LICEN[CS]E|COPYING|NOTICE)", file.name, re.I) and file.is_file()
         ]
         texts += [f"{folder.name}\n\n{file.read_text(encoding='utf-8', errors='replace')}" for file in files]
-    (INTO / "licences.txt").write_text(
+    (into / "licences.txt").write_text(
         "\n\n".join([(TOP / "LICENSE").read_text(encoding="utf-8"), *texts]), encoding="utf-8"
     )
 
 
-def main() -> int:
+def check_assignments() -> None:
+    """Raise BuildError if an assignment has an answer in it, which every student would start with."""
+    for name in ASSIGNMENTS:
+        if contains_answer(name):
+            raise BuildError(
+                f"{file_of(name)} has an answer in it, and the site would publish it. "
+                "Move the answer out of the project and restore the original file"
+            )
+
+
+def build(into: Path) -> None:
+    """Write the whole site into an empty folder."""
     if (program := browser.found()) is None:
         print(f"the docs' diagrams stay texts: {browser.REMEDY}", file=sys.stderr)
-    shutil.rmtree(INTO, ignore_errors=True)
-    (INTO / "tab").mkdir(parents=True)
+    (into / "tab").mkdir()
     CACHE.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json", "compile.mjs"):
         shutil.copy(SOURCE / name, CACHE)
-    subprocess.run(["npm", "ci", "--silent"], cwd=CACHE, check=True)
-    python()
-    runs()
-    docs(program)
-    licences()
-    return 0
+    subprocess.run(
+        ["npm", "ci", "--loglevel=error", "--no-audit", "--no-fund"],
+        cwd=CACHE,
+        stdout=subprocess.DEVNULL,
+        check=True,
+    )
+    python(into)
+    write_pages(into, program)
+    licences(into)
+
+
+def write_pages(into: Path, program: str | None) -> None:
+    """Write the interactive pages and the docs. ``program`` is the browser that draws diagrams."""
+    runs(into)
+    docs(into, program)
+    site_links.publish_hidden_files(into)
+    if (TOP / ARCHIVE).is_file():  # a handout lacks some pages and assignments
+        site_links.remove_dead_links(into, ASSIGNMENTS)
+
+
+def main() -> int:
+    """Build the site. Returns 0, or 2 after a one-line error, in which case an earlier site is unchanged."""
+    try:
+        check_node()
+        check_assignments()
+        with replacing(INTO) as new_site:
+            build(new_site)
+    except subprocess.CalledProcessError as error:
+        program = "pip" if "pip" in error.cmd else Path(error.cmd[0]).name
+        problem = f"{program} failed with exit status {error.returncode}; see its message above"
+    except (BuildError, OSError) as error:
+        problem = str(error)
+    else:
+        return 0
+    print(f"make site: {problem}. The folder {INTO.name} was not changed.", file=sys.stderr)
+    return 2
 
 
 if __name__ == "__main__":

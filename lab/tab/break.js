@@ -1,10 +1,16 @@
 // A protocol's file beside the run: seeds are played until one convicts what was changed.
 
+import { download } from "./diagnosis.js";
 import { Editor } from "./editor.js";
+import { fillFromAddress, showNotice } from "./notices.js";
 import { Run, switches } from "./run.js";
 
 const form = document.getElementById("options");
-const { files, exercises } = await (await fetch(new URL("exercises.json", import.meta.url))).json();
+const { files, exercises } = await download(new URL("exercises.json", import.meta.url), (response) => response.json())
+  .catch((error) => {
+    showNotice("startup", error.message);
+    throw error;
+  });
 const editor = new Editor(document.getElementById("editor"));
 const choice = form.elements.exercise;
 let shown;
@@ -23,11 +29,11 @@ function show() {
 }
 
 choice.onchange = show;
-choice.value = new URLSearchParams(location.search).get("exercise") ?? exercises[0].name;
+fillFromAddress(choice);
 show();
 document.getElementById("back").onclick = () => {
   choice.value = shown.path;
-  show();
+  editor.edit(files[shown.path].text);
 };
 
 const run = new Run();

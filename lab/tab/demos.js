@@ -1,14 +1,16 @@
 // The demos' page. Its address says what is played: ?demo=hard&seed=7 plays at once.
 
+import { fillFromAddress } from "./notices.js";
 import { LACKING, Run, switches } from "./run.js";
 
 const form = document.getElementById("options");
 const asked = new URLSearchParams(location.search);
 
-for (const [name, value] of asked) {
-  const field = form.elements[name];
+let linkIsValid = true;
+for (const name of asked.keys()) {
+  const field = form.elements.namedItem(name);
   if (field?.type === "checkbox") field.checked = true;
-  else if (field) field.value = value;
+  else if (field && !fillFromAddress(field)) linkIsValid = false;
 }
 
 function fit() {
@@ -31,7 +33,7 @@ if (switches) {
     run.play({ act: "lab.tab.begin:demo", given: [script, Number(seed), options] });
   };
   fit();
-  if (asked.has("demo")) form.requestSubmit();
+  if (asked.has("demo") && linkIsValid) form.requestSubmit();
 } else {
   form.hidden = true;
   document.getElementById("loaded").remove();

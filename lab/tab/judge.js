@@ -1,12 +1,29 @@
 // A history is judged, whoever has recorded it, and every order of a small world is tried.
 
+import { showNotice } from "./notices.js";
 import { Run } from "./run.js";
 
 const form = document.getElementById("options");
 const { file, history } = form.elements;
 const run = new Run();
 
-file.onchange = async () => (history.value = await file.files[0].text());
+// Windows PowerShell writes UTF-16 with a byte order mark.
+function decode(bytes) {
+  const encoding = { "255,254": "utf-16le", "254,255": "utf-16be" }[bytes.subarray(0, 2).join()] ?? "utf-8";
+  return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+}
+
+file.onchange = async () => {
+  const [chosen] = file.files;
+  if (!chosen) return;
+  try {
+    history.value = decode(new Uint8Array(await chosen.arrayBuffer()));
+    showNotice("file", "");
+  } catch {
+    history.value = file.value = "";
+    showNotice("file", `${chosen.name} cannot be read as text. Save it as UTF-8, and choose it again.`);
+  }
+};
 form.onsubmit = (event) => {
   event.preventDefault();
   run.play({ files: { "/history": history.value }, act: "lab.tab.judging:judge", given: ["/history"] });

@@ -1,5 +1,7 @@
 // The laboratory's page in a frame, five workers behind it, and buttons for the time of both.
 
+import { STORAGE_BLOCKED_IN_LAB, diagnoseLaboratory, diagnoseScript } from "./diagnosis.js";
+import { showNotice } from "./notices.js";
 import { Python } from "./python.js";
 import { LACKING, loading, switches } from "./run.js";
 
@@ -15,7 +17,11 @@ let asked = 0;
 
 /** Resolves when the service worker answers; this page isn't among those that it answers. */
 async function seam() {
-  const { installing, waiting, active } = await navigator.serviceWorker.register(new URL("seam.js", import.meta.url), { scope: new URL("lab/", import.meta.url) });
+  const script = new URL("seam.js", import.meta.url);
+  const { installing, waiting, active } = await navigator.serviceWorker.register(script, { scope: new URL("lab/", import.meta.url) })
+    .catch(async (cause) => {
+      throw new Error((await diagnoseScript(script)) ?? STORAGE_BLOCKED_IN_LAB, { cause });
+    });
   const worker = installing ?? waiting ?? active;
   await new Promise((ready) => {
     worker.onstatechange = () => worker.state === "activated" && ready();
@@ -34,7 +40,7 @@ function set(pace) {
 function hear({ came, now_s, failed, text }) {
   if (came) past.push(came);
   if (text) console.log(text);
-  if (failed) say(`It has ended: ${failed}`);
+  if (failed) fail(`The laboratory has stopped. Reload the page to restart it. ${failed}`);
   if (now_s === undefined) return;
   window.laboratory = { now_s, at: performance.now(), pace: window.laboratory.pace };
   at("now").textContent = `${(at("back").elements.to.max = Math.floor(now_s))} s`;
@@ -56,7 +62,7 @@ async function play(python, until_s) {
 
 async function begin() {
   const python = new Python("workers.js", loading);
-  await python.spare;
+  await python.prepare();
   at("loaded").remove();
   say("five workers start …");
   await seam();
@@ -69,14 +75,21 @@ async function begin() {
     event.preventDefault();
     const until_s = Number(at("back").elements.to.value);
     say(`back to ${until_s} s …`);
-    play(python, until_s);
+    play(python, until_s).catch((error) => fail(error.message));
   };
   await play(python, 0);
 }
 
-if (!switches) say(LACKING);
+function fail(cause) {
+  at("loaded")?.remove();
+  say("");
+  showNotice("startup", cause);
+}
+
+const obstacle = switches ? diagnoseLaboratory() : LACKING;
+if (obstacle) fail(obstacle);
 else navigator.locks.request("laboratory", { ifAvailable: true }, async (ours) => {
-  if (!ours) return say("The laboratory is open in another tab");
-  await begin().catch((error) => say(error.message));
+  if (!ours) return fail("The laboratory is open in another tab. Close that tab, and reload this page.");
+  await begin().catch((error) => fail(error.message));
   return new Promise(() => {}); // until this page is closed
-});
+}).catch(() => fail(STORAGE_BLOCKED_IN_LAB)); // a browser that blocks site data refuses the lock

@@ -7,12 +7,12 @@
 //
 // A worker's script begins as worker.js does: it posts {loaded}, gets what ready.js needs, and posts {ready}.
 
+import { diagnoseScript, download } from "./diagnosis.js";
+
 const here = (name) => new URL(name, import.meta.url).href;
 
 // Compressed here, and not by the server: so any server will do.
-async function unzipped(name, arrived = () => {}) {
-  const answer = await fetch(here(name));
-  if (!answer.ok) throw new Error(`${name} can't be fetched: ${answer.status} ${answer.statusText}`);
+function unzipped(name, read, arrived = () => {}) {
   const counted = new TransformStream({
     transform: (part, onward) => {
       arrived(part.length);
@@ -20,7 +20,8 @@ async function unzipped(name, arrived = () => {}) {
     },
   });
   const headers = { "content-type": "application/wasm" };
-  return new Response(answer.body.pipeThrough(counted).pipeThrough(new DecompressionStream("gzip")), { headers });
+  return download(here(name), (response) =>
+    read(new Response(response.body.pipeThrough(counted).pipeThrough(new DecompressionStream("gzip")), { headers })));
 }
 
 /** Where the network changes meanwhile, as a phone's does, all that is under way is lost. */
@@ -37,48 +38,66 @@ async function often(fetched, tries = 4) {
 export class Python {
   constructor(script, progress) {
     this.script = script;
-    this.packed = often(() => this.fetch(progress));
-    this.spare = this.start();
+    this.progress = progress;
+  }
+
+  /** Resolves with a worker that is ready for a run. A failure is not remembered, so the next call tries again. */
+  prepare() {
+    return (this.spare ??= this.start().catch((error) => {
+      this.spare = null;
+      throw error;
+    }));
   }
 
   async fetch(progress) {
-    const { sizes, lock } = await (await fetch(here("packs.json"))).json();
+    const { sizes, lock } = await download(here("packs.json"), (response) => response.json());
     const all = sizes["machine.pack"] + sizes["first.pack"];
     let got = 0;
     const arrived = (more) => progress((got += more) / all);
     const [machine, first] = await Promise.all([
-      WebAssembly.compileStreaming(unzipped("machine.pack", arrived)),
-      unzipped("first.pack", arrived).then((answer) => answer.arrayBuffer()),
-    ]);
+      unzipped("machine.pack", (response) => WebAssembly.compileStreaming(response), arrived),
+      unzipped("first.pack", (response) => response.arrayBuffer(), arrived),
+    ]).finally(() => (progress = () => {})); // if one download fails, the other must not overwrite the error
     return { machine, first, lock: JSON.stringify(lock) };
   }
 
-  start() {
+  async start() {
+    this.packed ??= await often(() => this.fetch(this.progress));
     return often(() => this.begin());
   }
 
   // A worker from a blob has this page's policy: it reaches no other site.
-  async begin() {
-    const packed = await this.packed;
+  begin() {
     const source = new Blob([`import "${here(this.script)}";`], { type: "text/javascript" });
     const worker = new Worker(URL.createObjectURL(source), { type: "module" });
     const rest = new MessageChannel();
     rest.port1.onmessage = async () => {
-      this.rest ??= often(() => unzipped("rest.pack").then((answer) => answer.arrayBuffer()));
-      rest.port1.postMessage(await this.rest);
+      try {
+        this.rest ??= await often(() => unzipped("rest.pack", (response) => response.arrayBuffer()));
+        rest.port1.postMessage(this.rest);
+      } catch (error) {
+        // Not an exception inside Python, where the grader would blame the student's code for it.
+        worker.onmessage({ data: { failed: error.message } });
+      }
     };
     return new Promise((ready, failed) => {
-      worker.onerror = (event) => failed(new Error(event.message || "this browser can't start Python"));
+      worker.onerror = async (event) => {
+        const cause = event.message || (await diagnoseScript(here(this.script)));
+        failed(new Error(cause ?? "Python did not start. Reload the page, or use a newer browser."));
+      };
       worker.onmessage = ({ data }) => {
-        if (data.loaded) worker.postMessage({ ...packed, rest: rest.port2 }, [rest.port2]);
+        if (data.loaded) worker.postMessage({ ...this.packed, rest: rest.port2 }, [rest.port2]);
         if (data.ready) ready(worker);
         if (data.failed) failed(new Error(data.failed));
       };
+    }).catch((error) => {
+      worker.terminate();
+      throw error;
     });
   }
 
   async run(order, hear) {
-    const worker = await this.spare;
+    const worker = await this.prepare();
     this.spare = null;
     worker.onmessage = ({ data }) => hear(data);
     worker.onerror = (event) => hear({ failed: event.message });
@@ -87,7 +106,7 @@ export class Python {
       tell: (news, given = []) => worker.postMessage(news, given),
       stop: () => {
         worker.terminate();
-        this.spare ??= this.start();
+        this.prepare().catch(() => {}); // the next run tries again, and reports the failure
       },
     };
   }

@@ -5,8 +5,8 @@
 //
 // The project is in /project, where it stands. What switches green threads is called by `callPromising`.
 
-import createPyodideModule from "./pyodide.asm.mjs";
-import { loadPyodide } from "./pyodide.mjs";
+import createPyodideModule from "./pyodide.asm.js";
+import { loadPyodide } from "./pyodide.js";
 
 const ENVIRONMENT = {
   EVENTLET_NO_GREENDNS: "yes", HOME: "/project", PYTHONHASHSEED: "0", PYTHONPATH: "/project:/lib/python3.14", PYTHONUTF8: "1",

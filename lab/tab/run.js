@@ -14,13 +14,14 @@ const WIDTH = 79; // app/demo/story.py breaks its lines there
 // Green threads are stacks that the browser switches (JSPI).
 export const switches = "Suspending" in WebAssembly;
 export const LACKING = `This browser can't run the protocols: that takes Chrome or Edge 137, Firefox 153, Safari 27, or newer. \
+On an iPhone or iPad, every browser needs iOS 27 or newer. \
 The docs can be read, histories judged, and the first half of the homework graded here.`;
 const STARTS = "Python starts …";
 const IDLE = switches ? "" : LACKING;
 
 /** What the screen says of a page's Python until it is there. */
 export function loading(share) {
-  at("loaded").value = share;
+  if (at("loaded")) at("loaded").value = share;
   at("said").textContent = share < 1 ? "Python is on its way …" : STARTS;
 }
 
@@ -33,8 +34,8 @@ export class Run {
   constructor() {
     loading(0);
     this.python = new Python("worker.js", loading);
-    this.python.spare.then(() => {
-      at("loaded").remove();
+    this.python.prepare().then(() => {
+      at("loaded")?.remove();
       this.say(IDLE);
     }, (error) => this.fail(error));
     at("stop").onclick = () => this.end("stopped");
@@ -42,7 +43,8 @@ export class Run {
   }
 
   fail(error) {
-    this.end(`${error.message}. Load this page again.`);
+    at("loaded")?.remove();
+    this.end(error.message);
   }
 
   say(what) {
@@ -59,7 +61,7 @@ export class Run {
     show(at("said"));
     this.line = this.before = "";
     const turn = (this.turn = {});
-    await this.python.spare.catch((error) => this.fail(error));
+    await this.python.prepare().catch((error) => this.fail(error));
     if (this.turn !== turn) return; // stopped, or another one was asked for
     this.going = await this.python.run(order, (news) => this.hear(news));
     this.say("it plays …");

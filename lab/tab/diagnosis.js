@@ -1,0 +1,98 @@
+// This module finds out why a part of the site does not work, and puts the cause and the remedy into a sentence.
+// It has no user interface: notices.js shows the sentences.
+
+const JAVASCRIPT_TYPE = /^(text|application)\/(x-)?(java|ecma)script\b/i;
+const STATIC_IMPORT = /^import .*"(\.\/[^"]+)";$/gm;
+
+export const OPENED_AS_FILE = `This page was opened as a file, and browsers do not run its scripts from a file. \
+Run "python3 -m http.server" in the site's folder, then open http://localhost:8000/.`;
+
+export const STORAGE_BLOCKED_IN_LAB = `The laboratory needs a service worker, and this browser does not allow one here. \
+Allow site data (cookies) for this site, or open the page in a normal tab of its own.`;
+
+/** A file of the site could not be downloaded. The message names the cause and the remedy. */
+export class DownloadError extends Error {}
+
+/**
+ * @param {URL | string} url
+ * @returns {string}
+ */
+function fileName(url) {
+  return new URL(url).pathname.split("/").at(-1) ?? "";
+}
+
+/**
+ * Describes a request that got no response.
+ * @param {URL | string} url
+ * @returns {string}
+ */
+function describeNoResponse(url) {
+  const cause = navigator.onLine ? "the server cannot be reached" : "this device is offline";
+  return `${fileName(url)} could not be downloaded, because ${cause}. Check the connection and try again.`;
+}
+
+/**
+ * Downloads a file of the site and reads it.
+ * @template T
+ * @param {URL | string} url
+ * @param {(response: Response) => Promise<T>} read turns the successful response into the result
+ * @returns {Promise<T>}
+ * @throws {DownloadError} if there is no response, the status is an error, or the content cannot be read
+ */
+export async function download(url, read) {
+  const response = await fetch(url).catch((cause) => {
+    throw new DownloadError(describeNoResponse(url), { cause });
+  });
+  if (!response.ok) {
+    const remedy = response.status === 404
+      ? "Reload the page. If that does not help, the site was not copied to the server completely."
+      : "Try again in a moment.";
+    throw new DownloadError(`${fileName(url)} could not be downloaded: the server answered ${response.status}. ${remedy}`);
+  }
+  return read(response).catch((cause) => {
+    if (cause instanceof WebAssembly.CompileError) {
+      throw new Error(`This browser cannot compile Python. Use a newer browser. (${cause.message})`, { cause });
+    }
+    const damaged = `${fileName(url)} arrived incomplete or damaged. Check the connection and try again.`;
+    throw new DownloadError(navigator.onLine ? damaged : describeNoResponse(url), { cause });
+  });
+}
+
+/**
+ * Finds out why a module did not load. Browsers report no reason, so this downloads the module and its imports again.
+ * @param {URL | string} url the module's address
+ * @returns {Promise<string | null>} the cause and the remedy, or null if the server delivers every file correctly
+ */
+export async function diagnoseScript(url) {
+  if (location.protocol === "file:") return OPENED_AS_FILE;
+  const scripts = new Set([String(url)]);
+  try {
+    for (const script of scripts) {
+      const { type, source } = await download(script, async (response) => ({
+        type: response.headers.get("content-type") ?? "a file without a type",
+        source: await response.text(),
+      }));
+      if (!JAVASCRIPT_TYPE.test(type)) {
+        return `The server sends ${fileName(script)} as ${type}, so the browser refuses to run it. \
+The server must send .js files as text/javascript: see "Serve it" in docs/tab.html.`;
+      }
+      for (const [, path] of source.matchAll(STATIC_IMPORT)) scripts.add(new URL(path, script).href);
+    }
+  } catch (error) {
+    if (error instanceof DownloadError) return error.message;
+    throw error;
+  }
+  return null;
+}
+
+/**
+ * Finds out whether the laboratory, which needs a service worker and a lock, can run at this address.
+ * @returns {string | null} the cause and the remedy, or null if it can run
+ */
+export function diagnoseLaboratory() {
+  if (!isSecureContext) {
+    return `The laboratory needs HTTPS or localhost, because browsers allow service workers only there. \
+Open this site with https://, or on the machine that serves it. The other pages work over plain HTTP.`;
+  }
+  return "serviceWorker" in navigator && "locks" in navigator ? null : STORAGE_BLOCKED_IN_LAB;
+}
