@@ -1,14 +1,12 @@
 """The built site in Chromium, from a plain static server below a folder; nothing else can be reached."""
 
 import json
-import shutil
-import subprocess
 
 import pytest
 
 from lab.demos import DEMOS
-from proof.bench.tab import SITE, served
-from tests.chromium import missing, serious_faults
+from proof.bench.tab import SITE
+from tests.chromium import serious_faults
 from tests.classroom.test_lesson import SEEN, done_whole
 from tests.commands import ROOT, python
 from tests.homework.eventual_answers import RIGHT
@@ -19,17 +17,6 @@ pytestmark = [pytest.mark.whole, pytest.mark.timeout(900)]
 # What a tab may take on a machine with much else to do, in milliseconds.
 PATIENCE = 400_000
 VERDICT = "#verdict:not(:empty)"
-
-
-@pytest.fixture(scope="module")
-def site():
-    """Its address, below a folder as on GitHub Pages."""
-    if not shutil.which("npm"):
-        missing("make site needs npm")
-    built = subprocess.run(["make", "site"], cwd=ROOT, capture_output=True, text=True, check=False)
-    assert built.returncode == 0, built.stderr[-2000:]
-    with served(ROOT) as (address, _):
-        yield f"{address}/{SITE.name}"
 
 
 @pytest.fixture
@@ -118,6 +105,7 @@ def test_a_browser_that_switches_no_stacks_says_which_do_judges_and_grades_the_f
     )
     tab.goto(f"{site}/index.html?demo=hard&seed=7")
     assert "Chrome" in tab.locator("#said:not(:empty)").text_content()
+    assert "iOS 27" in tab.locator("#said").text_content()
     tab.goto(f"{site}/homework.html?assignment=eventual")
     tab.locator(".cm-content").fill(RIGHT)
     tab.locator("#options button:text('Grade')").click()
@@ -147,7 +135,7 @@ def test_what_a_student_writes_reaches_neither_the_page_nor_the_network_and_can_
     assert "reached: []" in text(tab)
     tab.locator(".cm-content").fill("while True: pass")
     tab.locator("#options button:text('Grade')").click()
-    tab.locator("#text:has-text('with a pencil')").wait_for()
+    tab.locator("#text:has-text(' ... ')").wait_for()
     tab.locator("#stop").click()
     tab.locator(".cm-content").fill("")
     tab.locator("#options button:text('Grade')").click()

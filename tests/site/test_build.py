@@ -1,0 +1,154 @@
+"""``make site`` publishes no answer, no dead link and no half-built site."""
+
+import html
+import json
+import os
+import re
+import subprocess
+import sys
+from urllib.parse import unquote, urlsplit
+
+import pytest
+
+from docs.generate import site_links, site_output, tab_site
+from proof.mutants import copy_of_the_tree
+from tests.commands import ROOT, python
+
+
+def dead_links(site):
+    """The links that lead nowhere once the site's hidden files are left out, as on GitHub Pages."""
+    published = {
+        file.resolve() for file in site.rglob("*") if "/." not in f"/{file.relative_to(site).as_posix()}"
+    }
+    dead = []
+    for page in sorted(file for file in published if file.suffix == ".html"):
+        for link in re.findall(
+            r'<(?:a|img|link|script)\b[^>]*? (?:href|src)="([^"]*)"', page.read_text("utf-8")
+        ):
+            address = urlsplit(html.unescape(link))
+            target = (page.parent / unquote(address.path)).resolve()
+            if address.path and not address.scheme and target not in published:
+                dead.append((page.name, link))
+    return dead
+
+
+@pytest.fixture
+def old_site(tmp_path, monkeypatch):
+    folder = tmp_path / "site"
+    folder.mkdir()
+    (folder / "old.html").touch()
+    monkeypatch.setattr(tab_site, "INTO", folder)
+    return folder
+
+
+def test_a_complete_build_replaces_the_old_site(old_site):
+    with site_output.replacing(old_site) as new_site:
+        (new_site / "new.html").touch()
+    assert sorted(path.name for path in old_site.parent.rglob("*")) == ["new.html", "site"]
+
+
+def test_a_failed_build_leaves_the_old_site(old_site, monkeypatch, capsys):
+    def fail_halfway(into):
+        (into / "new.html").touch()
+        raise subprocess.CalledProcessError(1, ["npm", "ci"])
+
+    monkeypatch.setattr(tab_site, "check_node", lambda: None)
+    monkeypatch.setattr(tab_site, "check_assignments", lambda: None)
+    monkeypatch.setattr(tab_site, "build", fail_halfway)
+    assert tab_site.main() == 2
+    assert capsys.readouterr().err.count("\n") == 1
+    assert sorted(path.name for path in old_site.parent.rglob("*")) == ["old.html", "site"]
+
+
+@pytest.mark.skipif(os.name != "posix", reason="the fake programs are shell scripts")
+@pytest.mark.parametrize(
+    ("programs", "cause"), [([], "node is not"), (["node"], "npm is not"), (["node", "npm"], "v16.20.2")]
+)
+def test_missing_or_old_tools_are_named(programs, cause, old_site, tmp_path, monkeypatch, capsys):
+    for name in programs:
+        (tmp_path / name).write_text("#!/bin/sh\necho v16.20.2\n", encoding="utf-8")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    assert tab_site.main() == 2
+    assert cause in capsys.readouterr().err
+    assert (old_site / "old.html").exists()
+
+
+@pytest.mark.whole
+def test_a_partly_filled_in_assignment_is_refused(tmp_path):
+    copy_of_the_tree(tmp_path, ["app", "lab", "proof", "homework", "docs/examples", "docs/generate"])
+    assignment = tmp_path / "homework" / "quorum.py"
+    text = assignment.read_text(encoding="utf-8")
+    assignment.write_text(text.replace("raise NotImplementedError", "return answers[0]", 1), encoding="utf-8")
+    command = [sys.executable, "-m", "docs.generate.tab_site"]
+    build = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert build.returncode == 2
+    assert f"{assignment} has an answer in it" in build.stderr
+    assert not (tmp_path / "site").exists()
+
+
+@pytest.mark.parametrize(
+    ("path", "is_copy"),
+    [
+        ("homework/quorum_solved.py", True),
+        ("homework/quorum.py.orig", True),
+        ("docs/examples/commit/commit (1).py", True),
+        ("homework/quorum.py", False),
+        ("homework/__main__.py", False),
+        ("homework/grading/quorum_cases.py", False),
+        ("docs/examples/commit/commit_cases.py", False),
+    ],
+)
+def test_copies_of_an_assignment_are_left_out(path, is_copy, monkeypatch):
+    monkeypatch.setattr(type(ROOT), "is_file", lambda self: self == ROOT / path or os.path.isfile(self))  # noqa: PTH113
+    assert tab_site.is_copy_of_assignment(ROOT / path) == is_copy
+
+
+def test_a_tenth_exercise_is_listed(tmp_path, monkeypatch):
+    copy_of_the_tree(tmp_path, ["app", "docs/exercises"])
+    page = "## 10. The tenth\n\npatch -p1 < docs/exercises/no_write_back.patch\n"
+    (tmp_path / "docs" / "break-it-yourself.md").write_text(page, encoding="utf-8")
+    monkeypatch.setattr(tab_site, "TOP", tmp_path)
+    assert [exercise["title"] for exercise in tab_site.exercises()["exercises"]] == ["The tenth"]
+
+
+def test_dead_links_are_removed_and_others_stay(tmp_path):
+    kept = '<a href="homework.html?assignment=a">a</a> <a href="#top">top</a> <a href="https://example.org/">x</a>'
+    page = tmp_path / "homework.html"
+    page.write_text(
+        f'<nav><a href="gone.html">Gone</a></nav>{kept} <a href="gone.html">words</a> '
+        '<a href="homework.html?assignment=b">b</a>',
+        encoding="utf-8",
+    )
+    site_links.remove_dead_links(tmp_path, ["a"])
+    assert page.read_text(encoding="utf-8") == f"<nav></nav>{kept} words b"
+
+
+@pytest.mark.whole
+@pytest.mark.timeout(900)
+def test_the_site_has_no_dead_link(built_site):
+    assert dead_links(built_site) == []
+
+
+@pytest.mark.whole
+@pytest.mark.timeout(900)
+def test_a_command_in_the_docs_links_to_the_page_that_runs_it(built_site):
+    page = (built_site / "docs" / "break-it-yourself.html").read_text(encoding="utf-8")
+    assert '<a href="../break.html?exercise=no_write_back">' in page
+
+
+@pytest.mark.whole
+@pytest.mark.timeout(1800)
+def test_the_site_of_a_handout_offers_its_assignment_and_has_no_dead_link(built_site, tmp_path):
+    """The pages are built here. Python is the expensive part of a build, and has no links."""
+    handout = tmp_path / "handout"
+    assert python("-m", "homework", "handout", handout, "--only", "quorum").returncode == 0
+    (handout / ".venv" / "tab").mkdir(parents=True)
+    (handout / ".venv" / "tab" / "node_modules").symlink_to(tab_site.CACHE / "node_modules")
+    program = (
+        "from docs.generate import tab_site as site; (site.INTO / 'tab').mkdir(parents=True); "
+        "site.check_assignments(); site.write_pages(site.INTO, None)"
+    )
+    subprocess.run([sys.executable, "-c", program], cwd=handout, check=True)
+    assert [*json.loads((handout / "site" / "tab" / "assignments.json").read_bytes())] == ["quorum"]
+    assert dead_links(handout / "site") == []

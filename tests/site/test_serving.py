@@ -1,0 +1,131 @@
+"""However the site is served or linked, a page either works or names the real cause, in Chromium."""
+
+import pytest
+
+from tests.site.pages import notice, result, serve_from_disk, submit
+
+pytestmark = [pytest.mark.whole, pytest.mark.timeout(900)]
+
+PAGES = ["index", "break", "homework", "judge", "laboratory"]
+PLAIN_HTTP = "http://course.test"  # answered inside the browser, and not a secure context
+
+
+def serve_as_plain_text(context, pattern):
+    context.route(pattern, lambda route: route.fulfill(response=route.fetch(), content_type="text/plain"))
+
+
+def test_python_runs_over_plain_http_from_a_server_that_does_not_know_mjs(context, built_site):
+    serve_from_disk(context, PLAIN_HTTP, built_site)
+    context.route("**/*.mjs", lambda route: route.fulfill(body="", content_type="application/octet-stream"))
+    page = context.new_page()
+    page.goto(f"{PLAIN_HTTP}/judge.html")
+    submit(page)
+    assert result(page).startswith("VERDICT violated")
+    assert page.locator("#notices").text_content() == ""
+
+
+def test_the_laboratory_asks_for_https_over_plain_http(context, built_site):
+    serve_from_disk(context, PLAIN_HTTP, built_site)
+    page = context.new_page()
+    page.goto(f"{PLAIN_HTTP}/laboratory.html")
+    assert "HTTPS or localhost" in notice(page, "startup")
+
+
+def test_the_laboratory_names_blocked_site_data(context, site):
+    page = context.new_page()
+    page.add_init_script(
+        "navigator.locks.request = async () => { throw new DOMException('', 'SecurityError'); };"
+    )
+    page.goto(f"{site}/laboratory.html")
+    assert "site data" in notice(page, "startup")
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_a_page_names_the_wrong_type_of_its_scripts(name, context, site):
+    serve_as_plain_text(context, "**/*.js")
+    page = context.new_page()
+    page.goto(f"{site}/{name}.html")
+    assert "as text/plain" in notice(page, "startup")
+
+
+@pytest.mark.parametrize("name", PAGES)
+def test_a_page_that_is_opened_as_a_file_asks_for_a_server(name, context, built_site):
+    page = context.new_page()
+    page.goto((built_site / f"{name}.html").as_uri())
+    assert "opened as a file" in notice(page, "startup")
+
+
+def test_a_page_without_javascript_says_so(browser, site):
+    with browser.new_context(java_script_enabled=False) as context:
+        page = context.new_page()
+        page.goto(f"{site}/homework.html")
+        assert "Switch JavaScript on" in page.locator("#notices").text_content()
+
+
+@pytest.mark.parametrize("file", ["drafts.js", "assignments.json", "pyodide.asm.js", "first.pack"])
+def test_a_page_names_a_file_that_the_server_lacks(file, context, site):
+    context.route(f"**/{file}", lambda route: route.fulfill(status=404))
+    page = context.new_page()
+    page.goto(f"{site}/homework.html")
+    assert file in page.get_by_text("the server answered 404").text_content()
+
+
+def test_a_page_that_went_offline_says_so_and_recovers(context, site):
+    held = []
+    context.route("**/packs.json", lambda route: held.append(route), times=1)
+    page = context.new_page()
+    page.goto(f"{site}/judge.html")
+    while not held:
+        page.wait_for_timeout(20)
+    context.set_offline(True)
+    held[0].abort()
+    page.locator("#said", has_text="this device is offline").wait_for()
+    context.set_offline(False)
+    submit(page)
+    assert result(page).startswith("VERDICT violated")
+
+
+def test_a_failed_late_download_ends_the_run_and_is_tried_again(context, site):
+    context.route("**/rest.pack", lambda route: route.fulfill(status=503))
+    page = context.new_page()
+    page.goto(f"{site}/homework.html")
+    submit(page)
+    assert "rest.pack could not be downloaded: the server answered 503" in result(page)
+    context.unroute("**/rest.pack")
+    submit(page)
+    assert result(page).startswith("SCORE 0 ")
+
+
+@pytest.mark.parametrize(
+    ("name", "field"),
+    [("index", "demo"), ("index", "protocol"), ("break", "exercise"), ("homework", "assignment")],
+)
+def test_an_outdated_link_opens_the_first_choice_and_says_so(name, field, context, site):
+    context.route("**/packs.json", lambda route: route.abort())
+    page, errors = context.new_page(), []
+    page.on("pageerror", lambda error: errors.append(error))
+    page.goto(f"{site}/{name}.html?{field}=<b>removed</b>")
+    assert '"<b>removed</b>"' in notice(page, f"link-{field}")
+    assert page.locator(f"[name={field}]").evaluate("field => field.selectedIndex") == 0
+    assert errors == []
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_history_file_is_read_in_its_encoding(encoding, context, site):
+    context.route("**/packs.json", lambda route: route.abort())
+    page, history = context.new_page(), '{:process 0, :type :invoke, :f :write, :value "é"}\n'
+    page.goto(f"{site}/judge.html")
+    file = {"name": "history.edn", "mimeType": "text/plain", "buffer": history.encode(encoding)}
+    page.set_input_files("[name=file]", file)
+    page.wait_for_function("() => document.querySelector('textarea').value.split('\\n').length < 4")
+    assert page.input_value("textarea") == history
+
+
+def test_a_history_file_in_an_unknown_encoding_is_refused(context, site):
+    context.route("**/packs.json", lambda route: route.abort())
+    page = context.new_page()
+    page.goto(f"{site}/judge.html")
+    file = {"name": "history.edn", "mimeType": "text/plain", "buffer": '"é"'.encode("latin-1")}
+    page.set_input_files("[name=file]", file)
+    assert "UTF-8" in notice(page, "file")
+    assert page.input_value("textarea") == ""
