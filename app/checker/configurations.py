@@ -226,9 +226,12 @@ class Configurations:
     def _add(self, orders: _Orders, value: Value, done: int, spent: int, order: _Order) -> bool:
         """Unless there is one that needs no more; those that need more go."""
         guards, others = self._guards, orders.setdefault((value, done), [])
+        if not others:  # the usual case
+            others.append((spent, order))
+            return True
         if any((spent | guards) - less & guards == guards for less, _ in others):
             return False
-        if others and self._most < math.inf:
+        if self._most < math.inf:
             self.complete = False
             return False
         others[:] = [other for other in others if (other[0] | guards) - spent & guards != guards]

@@ -6,7 +6,9 @@ prefix, and other messages come between the entries.
 """
 
 import re
+from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from typing import Any
 
 from app.checker.edn_reader import Keyword, read_first
@@ -44,10 +46,11 @@ def read_log(text: str) -> Recording | None:
         return None
     is_log = any(match.start() for _, _, match in matches if match)
     entries = []
+    parse = cache(read_first)  # a log repeats a few functions and values many times
     for number, line, match in matches:
         try:
             if match:
-                entries.append((number, _fields(*match.groups())))
+                entries.append((number, _fields(match, parse)))
             elif not is_log or _DAMAGED_ENTRY.search(line):
                 raise HistoryError(f"this is not a complete entry: {_EXPECTED}")
         except HistoryError as error:
@@ -59,14 +62,15 @@ def read_log(text: str) -> Recording | None:
     return replace(recording, left_out={**recording.left_out, **other_lines})
 
 
-def _fields(process: str, kind: str, rest: str) -> dict[str, Any]:
+def _fields(entry: re.Match[str], parse: Callable[[str], tuple[Any, str]]) -> dict[str, Any]:
+    process, kind, rest = entry.groups()
     is_number = process.isascii() and process.isdecimal() and len(process) < 100
     fields: dict[str, Any] = {"process": int(process) if is_number else process.lstrip(":"), "type": kind}
-    fields["f"], rest = read_first(rest)
+    fields["f"], rest = parse(rest)
     if fields["process"] != NEMESIS and not isinstance(fields["f"], Keyword):
         raise HistoryError(f"the function must be a keyword such as :read: {_EXPECTED}")
     try:
-        fields["value"], error = read_first(rest)
+        fields["value"], error = parse(rest)
     except HistoryError:
         if fields["process"] != NEMESIS:
             raise
