@@ -26,6 +26,9 @@ file.onchange = async () => {
 };
 form.onsubmit = (event) => {
   event.preventDefault();
-  run.play({ files: { "/history": history.value }, act: "lab.tab.judging:judge", given: ["/history"] });
+  const options = ["initial-value", "nil-reads"]
+    .filter((name) => form.elements[name].value)
+    .map((name) => `--${name}=${form.elements[name].value}`);
+  run.play({ files: { "/history": history.value }, act: "lab.tab.judging:judge_with_options", given: ["/history", options] });
 };
 document.getElementById("orders").onclick = () => run.play({ act: "lab.tab.judging:orders", given: [] });

@@ -117,6 +117,20 @@ def test_a_browser_that_switches_no_stacks_says_which_do_judges_and_grades_the_f
     tab.locator("#verdict", has_text="these rules suffice, and each is needed").wait_for()
 
 
+def test_the_initial_value_reaches_the_checker(tab, site):
+    tab.goto(f"{site}/judge.html")
+    tab.fill(
+        "textarea", "{:process 0, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 4}\n"
+    )
+    tab.locator("#options button:text('Judge')").click()
+    assert "VERDICT violated" in text(tab)
+    tab.fill("[name=initial-value]", "4")
+    tab.select_option("[name=nil-reads]", "check")
+    tab.locator("#options button:text('Judge')").click()
+    assert "VERDICT held" in text(tab)
+    tab.frame_locator("#timeline").locator("#outcome:not(:empty)").wait_for()
+
+
 REACHES = """
 import js
 def newer(held, offered):
