@@ -81,7 +81,7 @@ def modules(files: Iterable[str]) -> list[str]:
 
 
 def is_copy_of_assignment(file: Path) -> bool:
-    """Tell whether a file such as ``quorum_solved.py`` or ``quorum.py.orig`` lies next to an assignment.
+    """Tell whether a file is a renamed copy or a backup of an assignment that lies next to it.
 
     Such a file may hold an answer, and no page needs it, so the site leaves it out.
     """

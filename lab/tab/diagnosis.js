@@ -74,7 +74,7 @@ export async function diagnoseScript(url) {
       }));
       if (!JAVASCRIPT_TYPE.test(type)) {
         return `The server sends ${fileName(script)} as ${type}, so the browser refuses to run it. \
-The server must send .js files as text/javascript: see "Serve it" in docs/tab.html.`;
+The server must send .js files as text/javascript: see "Serve it" in docs/tab.md.`;
       }
       for (const [, path] of source.matchAll(STATIC_IMPORT)) scripts.add(new URL(path, script).href);
     }
