@@ -11,6 +11,7 @@ from pathlib import Path
 from zipfile import BadZipFile, ZipFile
 
 from lab.ensemble import Say, Sleep, UnavailableError
+from lab.prepare import user_agrees_to_run
 
 DEBIAN_JARS = Path("/usr/share/java")
 # zookeeper.jar names in its manifest all that it needs, except somewhere to write its log.
@@ -35,10 +36,19 @@ class Install:
 
 
 def find_or_install(say: Say, sleep: Sleep = time.sleep) -> Install:
-    """The install on this machine; as root on Debian, one that is made now."""
+    """Return this machine's ZooKeeper installation. On Debian, offer a root user to install a missing one.
+
+    Args:
+        say: Prints a line for the user.
+        sleep: Called while waiting, so that a signal can stop the wait.
+
+    Raises:
+        UnavailableError: There is no installation. The message names the remedy.
+    """
     if (found := find()) is not None:
         return found
-    if not _unfit() and os.geteuid() == 0 and (command := _apt_command()):
+    command = _apt_command() if not _unfit() and os.geteuid() == 0 else None
+    if command and user_agrees_to_run(command, sleep):
         say(f"installing Debian's ZooKeeper: {command}")
         _apt(["apt-get", "update", "-qq"], sleep)
         if _apt_command():  # it knows today's version now

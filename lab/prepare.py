@@ -19,9 +19,12 @@ import ast
 import hashlib
 import os
 import re
+import select
 import shutil
 import subprocess
 import sys
+import time
+from collections.abc import Callable
 from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
@@ -59,6 +62,8 @@ sys.modules["app"].__path__ = [top + "/app"]
 from lab.check import main
 sys.exit(main(sys.argv[1:]))"""
 OFFLINE = ("Connection", "Temporary failure", "timed out", "Retrying", "getaddrinfo")  # in what pip says
+CONSENT_VARIABLE = "INSTALL_SYSTEM_PACKAGES"
+CONSENT_TIMEOUT_S = 60.0
 MAKE_PYTHON = "name one: make PYTHON=python3.13 ..."
 
 
@@ -207,8 +212,35 @@ def can_lend_pip(python: str, wanted: str) -> bool:
     return wanted == "demo" or find_spec("ensurepip") is None
 
 
+def user_agrees_to_run(command: str, sleep: Callable[[float], None] = time.sleep) -> bool:
+    """Ask the user whether a command may install a system package.
+
+    The answer is no unless the user types yes at a terminal within a minute. A script gives its answer in
+    advance by setting INSTALL_SYSTEM_PACKAGES to yes or no.
+
+    Args:
+        command: The command that would be run. The question quotes it.
+        sleep: Called while waiting for the answer, so that a caller who handles signals can stop the wait.
+    """
+    answer = os.environ.get(CONSENT_VARIABLE, "")
+    if not answer and sys.stdin is not None and sys.stdin.isatty() and sys.stderr.isatty():
+        sys.stderr.write(f"Install a system package with `{command}`? [y/N] ")
+        sys.stderr.flush()
+        deadline = time.monotonic() + CONSENT_TIMEOUT_S
+        while not select.select([sys.stdin], [], [], 0)[0]:
+            if time.monotonic() > deadline:
+                sys.stderr.write("no answer, so nothing is installed\n")
+                return False
+            sleep(0.1)
+        answer = sys.stdin.readline()
+    return answer.strip().lower() in ("y", "yes", "1")
+
+
 def make(venv: Path, python: str, own_pip: bool) -> None:
-    """An empty environment. Debian keeps what makes it in a package of its own: as root we install that."""
+    """Create an empty virtual environment.
+
+    Debian ships the venv module in a separate package. A root user is asked whether to install that package.
+    """
     words = [python, "-I", "-m", "venv", *([] if own_pip else ["--without-pip"]), str(venv)]
     if (why := complaint(words)) is None:
         return
@@ -218,6 +250,8 @@ def make(venv: Path, python: str, own_pip: bool) -> None:
     package = f"python{dotted(version_of(python) or (3,))}-venv"
     if shutil.which("apt-get") is None or os.geteuid() != 0:
         raise SetupError(f"Python's venv module is missing: sudo apt-get install {package}")
+    if not user_agrees_to_run(f"apt-get install {package}"):
+        raise SetupError(f"Python's venv module is missing: apt-get install {package}")
     say(f"installing {package}, which Debian keeps apart")
     for command in (["apt-get", "update", "-qq"], ["apt-get", "install", "-y", "-qq", package], words):
         if (why := complaint(command)) is not None:

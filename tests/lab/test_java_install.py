@@ -1,6 +1,7 @@
 """Where the Java backend looks for ZooKeeper, and what it says where there is none that will do."""
 
 import os
+import shutil
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -61,7 +62,7 @@ def test_one_that_is_too_old_gives_way_to_another_or_is_refused_with_the_remedy(
     assert "brew" in java_install.find_or_install(pytest.fail).class_path
 
 
-@pytest.mark.skipif(not Path("/etc/debian_version").exists(), reason="the advice is for Debian")
+@pytest.mark.skipif(not shutil.which("apt-get"), reason="the advice is for Debian")
 def test_without_root_the_exact_command_is_named(bare_machine):
     with pytest.raises(UnavailableError, match=r"sudo apt-get install -y --no-install-recommends zookeeper$"):
         java_install.find_or_install(pytest.fail)
@@ -81,7 +82,21 @@ def test_debians_package_is_advised_if_its_version_will_do(bare_machine, monkeyp
         (bare_machine / name).chmod(0o755)
     monkeypatch.setenv("PATH", str(bare_machine), prepend=os.pathsep)
     monkeypatch.setattr(os, "geteuid", lambda: user)
+    monkeypatch.setenv("INSTALL_SYSTEM_PACKAGES", "yes")
     with pytest.raises(UnavailableError, match="apt-get install" if is_fit else r": unpack Apache's archive"):
         java_install.find_or_install(lambda line: None)
     log = bare_machine / "apt-get.log"
     assert ("install" in log.read_text() if log.exists() else False) == (is_fit and user == 0)
+
+
+@pytest.mark.skipif(not Path("/etc/debian_version").exists(), reason="only Debian's package is installed")
+def test_root_without_consent_gets_the_command_and_nothing_is_installed(bare_machine, monkeypatch):
+    apt_get = bare_machine / "apt-get"
+    apt_get.write_text(f"#!/bin/sh\necho $* >> {bare_machine}/calls\n")
+    apt_get.chmod(0o755)
+    monkeypatch.setenv("PATH", str(bare_machine))
+    monkeypatch.setenv("INSTALL_SYSTEM_PACKAGES", "no")
+    monkeypatch.setattr(os, "geteuid", lambda: 0)
+    with pytest.raises(UnavailableError, match="apt-get install"):
+        java_install.find_or_install(pytest.fail)
+    assert not (bare_machine / "calls").exists()
