@@ -1,4 +1,4 @@
-"""What releases 10.0 and 10.1 called otherwise: a program written against them finds what it imports."""
+"""This module keeps the module names of earlier releases importable after the modules were renamed."""
 
 import sys
 from importlib import import_module
@@ -20,6 +20,8 @@ MOVED = {
     "app.demo.remote": "app.demo.pods",
     "app.demo.run": "app.demo.corner",
     "app.demo.users": "app.demo.pair",
+    "proof.bench.pictures": "proof.bench.picture_floor",
+    "proof.bench.worker": "proof.bench.worker_speed",
 }
 GONE = "app.demo.shelf"  # the hosts of 10.0's hard demo: other acts play on today's
 

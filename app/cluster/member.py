@@ -4,7 +4,7 @@ The same in a demo's participant and in a worker. Roles are taken, never configu
 """
 
 import logging
-from typing import TypeVar
+from typing import Any
 
 from kazoo.client import KazooClient
 
@@ -14,6 +14,7 @@ from app.consistency.engine.disk import Disk
 from app.consistency.engine.fencing import Epoch
 from app.consistency.primary_backup import ACK_TIMEOUT_S, Backup, OnStep, Primary, quiet
 from app.errors import PayloadUnavailable
+from app.signatures import Arguments, translating_arguments
 
 log = logging.getLogger(__name__)
 
@@ -21,17 +22,14 @@ log = logging.getLogger(__name__)
 # who claims to be a transaction and is none must not keep everybody without a backup.
 _TRIES = 3
 
-_Value = TypeVar("_Value")
+
+def _translate_release_12_call(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Arguments:
+    """Accept the keywords ``_client`` and ``_disk``, which release 12.0 had for ``client`` and ``disk``."""
+    renamed = {name[1:]: keywords.pop(name) for name in ("_client", "_disk") if name in keywords}
+    return arguments, dict(**keywords, **renamed)
 
 
-def _required(argument: str, *values: _Value | None) -> _Value:
-    """Return the value of an argument that must be given under exactly one of its names."""
-    given = [value for value in values if value is not None]
-    if len(given) != 1:
-        raise TypeError(f"Member() needs exactly one value for the argument {argument!r}")
-    return given[0]
-
-
+@translating_arguments(_translate_release_12_call)
 class Member:
     """Stands for election, and is primary or backup in its turn. Call ``election.prepare`` first.
 
@@ -44,30 +42,23 @@ class Member:
         on_step: called after each step of a transaction; must return quickly.
         on_change: called when its role may have changed; must return quickly.
         expire_records: passed on to :class:`Primary`.
-        _client: another name for ``client``, as in release 12.0.
-        _disk: another name for ``disk``, as in release 12.0.
-
-    Raises:
-        TypeError: the client, the name or the disk is missing, or is given under both of its names.
     """
 
     def __init__(
         self,
-        client: KazooClient | None = None,
-        name: str | None = None,
-        disk: Disk | None = None,
+        client: KazooClient,
+        name: str,
+        disk: Disk,
         *,
         machine: str = "",
         ack_timeout_s: float = ACK_TIMEOUT_S,
         on_step: OnStep = quiet,
         on_change: Notify = lambda: None,
         expire_records: bool = True,
-        _client: KazooClient | None = None,
-        _disk: Disk | None = None,
     ) -> None:
-        self._client = _required("client", client, _client)
-        self.name = _required("name", name)
-        self._disk = _required("disk", disk, _disk)
+        self._client = client
+        self.name = name
+        self._disk = disk
         self.machine, self.ack_timeout_s = machine, ack_timeout_s
         self.on_step, self.on_change = on_step, on_change
         self._expire_records = expire_records

@@ -24,13 +24,13 @@ from app.demo.live_replicas import LiveReplicas
 from app.demo.options import STANDARD_OUTPUT, Options, parse
 from app.demo.pod_client import GuestPods, choose_pods
 from app.demo.recording import NOT_A_RESULT
-from app.demo.signatures import Arguments, translating_arguments
 from app.demo.stage import LOST_AFTER_S, CannotGoOn, Group, Stage, first_line
 from app.demo.story import INTERRUPTED, UNREACHABLE, USAGE, Interrupted, Story, conclude, heard_or_not, whole
 from app.demo.waiting import PATIENCE_S
 from app.errors import BadSettingError, ServerPolicyError, Unreachable, Unreadable
 from app.place import command, in_a_pod
 from app.settings import Settings, begin_log
+from app.signatures import Arguments, translating_arguments
 from app.system import IN_WSL, IS_POSIX, begin_again, no_verdict, python_path
 from app.zookeeper import client as zk
 from app.zookeeper.surroundings import around

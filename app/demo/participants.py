@@ -12,7 +12,7 @@ from typing import Any, Literal
 from app.checker.history import Recorder
 from app.cluster.guest_actor import Actor
 from app.demo.pods import GuestPod
-from app.demo.signatures import Arguments, translating_arguments
+from app.signatures import Arguments, translating_arguments
 
 # "gone": its pod has really died. The others are what this run did to it.
 State = Literal["up", "cut", "slow", "crashed", "gone"]

@@ -138,6 +138,8 @@ def test_an_answer_to_its_homework(release, name, tmp_path):
         ("app.demo.quorum_variants", "app.demo.replica_set"),
         ("app.demo.remote", "app.demo.pods"),
         ("app.demo.users", "app.demo.pair"),
+        ("proof.bench.pictures", "proof.bench.picture_floor"),
+        ("proof.bench.worker", "proof.bench.worker_speed"),
         *(
             (f"app.consistency.{one}", f"app.consistency.engine.{one}")
             for one in ("disk", "replicas", "transactions")

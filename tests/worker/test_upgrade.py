@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
 FIRST = "aec68f7"  # it removes every result that it has no record of, and knows no history
 
 
-@pytest.fixture(params=[FIRST, "8d1c273", "4c04658"])
+@pytest.fixture(params=[FIRST, "8d1c273", "4c04658", "f8951413"])
 def released(request, tmp_path):
     """What starts a worker of that release; its packages are today's."""
     archive = subprocess.run(

@@ -12,10 +12,11 @@ import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any, Protocol, cast
+from typing import Any, Protocol
 
 from eventlet import semaphore
 
+from app.signatures import Arguments, translating_arguments
 from app.system import IS_POSIX
 from app.zookeeper import paths
 
@@ -88,22 +89,25 @@ class Attachments(Protocol):
         """Remove the data of a transaction whose copy was discarded."""
 
 
+def _translate_release_12_call(arguments: tuple[Any, ...], keywords: dict[str, Any]) -> Arguments:
+    """Accept ``Disk(folder, files)``, the argument order of release 12.0."""
+    if len(arguments) == 2 and hasattr(arguments[1], "fsync"):
+        return arguments[:1], dict(files=arguments[1], **keywords)
+    return arguments, keywords
+
+
+@translating_arguments(_translate_release_12_call)
 class Disk:
     """Copies of payloads, each under its transaction's id and digest, so that none overwrites another.
 
     Args:
         folder: the folder of the copies. It is created if it is missing.
-        attachments: if given, a copy counts only together with the data that it refers to. A ``Files``
-            object in this position is taken as ``files``, which is the argument order of release 12.0.
+        attachments: if given, a copy counts only together with the data that it refers to.
         files: the file system calls to use.
     """
 
-    def __init__(
-        self, folder: Path, attachments: Attachments | Files | None = None, files: Files = os
-    ) -> None:
-        if files is os and hasattr(attachments, "fsync"):
-            attachments, files = None, cast(Files, attachments)
-        self._attachments = cast(Attachments | None, attachments)
+    def __init__(self, folder: Path, attachments: Attachments | None = None, files: Files = os) -> None:
+        self._attachments = attachments
         self.folder = folder  # one participant's alone
         self._files = files  # the machine's own, or what answers as it does
         # Who saves a copy and may yet drop it, or relies on one that is there, takes turns: a participant's
