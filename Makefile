@@ -1,6 +1,6 @@
 # One command each; everything is set up on the first call. `make help` lists them.
 .DEFAULT_GOAL := help
-COMMANDS = help check wheels demo lab test-cluster test test-all quick bench matrix chaos simulate power schedules pagebench screenshots pages site homework deploy undeploy page lint setup clean lock
+COMMANDS = help check wheels demo lab test-cluster test test-all quick bench matrix chaos simulate power schedules pagebench screenshots pages site homework deploy undeploy page lint lint-js setup clean lock
 .PHONY: $(COMMANDS)
 
 PYTHON ?= python3
@@ -35,11 +35,11 @@ lab: ready-all   ## an ensemble and five workers, the page on http://127.0.0.1:8
 
 # Tests mostly wait (for sessions to run out, for servers to start): four files at a time, on two cores as well.
 # Hundreds of processes import the same files: compiled once.
-# What a busy machine leaves in doubt convicts nobody, and is played again; a violation never is.
+# Only a test that raises InconclusiveRunError (tests/inconclusive.py) is run again; a violation never is.
 TESTS = $(PY) -m compileall -q app lab proof tests docs *.py && $(PY) -m pytest -n 4 --dist loadfile --no-loadscope-reorder \
-  --reruns 2 --only-rerun "in doubt|no answer whether"
+  --reruns 2 --only-rerun "^InconclusiveRunError:"
 
-test: ready-dev   ## the fast tests, on real servers: about four minutes on two quiet cores
+test: ready-dev   ## run the fast tests (about three minutes); those that need real servers are skipped if there are none
 	@$(TESTS) -m "not whole" $(PYTEST)
 
 test-all: ready-dev   ## every test, about an hour; without a Docker engine or Chromium it skips what needs them, and counts it
@@ -92,6 +92,11 @@ lint: ready-dev wheels   ## ruff, mypy --strict, who may import whom, and whethe
 	@$(VENV)/bin/mypy
 	@$(VENV)/bin/lint-imports
 
+lint-js:   ## check the typed JavaScript files with tsc and ESLint (needs npm)
+	@cd lint && npm ci --silent --no-audit --no-fund --ignore-scripts
+	@lint/node_modules/.bin/tsc --project lint
+	@lint/node_modules/.bin/eslint --config lint/eslint.config.mjs --max-warnings 0
+
 INDEX = $(if $(PIP_INDEX_URL),--default-index $(PIP_INDEX_URL))
 SYSTEMS = x86_64-manylinux_2_28 aarch64-manylinux_2_28 aarch64-apple-darwin x86_64-apple-darwin \
   x86_64-pc-windows-msvc aarch64-pc-windows-msvc
@@ -126,5 +131,5 @@ $(VENV)/mermaid.min.js:
 	  && mv $(@F).part $(@F) && rm mermaid-12.4.1.tgz || { echo "mermaid can't be fetched: is npm installed, and the network there?" >&2; exit 2; }
 
 clean:   ## remove what make has made here (the virtual environment and caches)
-	rm -rf $(VENV) .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis
+	rm -rf $(VENV) lint/node_modules .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

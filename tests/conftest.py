@@ -33,8 +33,10 @@ from app.zookeeper.surroundings import around
 from lab import java_install
 from tests.chromium import axe, browser
 from tests.commands import ROOT
+from tests.prerequisites import require_zookeeper
+from tests.summary import pytest_terminal_summary
 
-__all__ = ["ROOT", "axe", "browser"]
+__all__ = ["ROOT", "axe", "browser", "pytest_terminal_summary"]
 
 # Of each property `make test` draws few examples, always the same, and `make test-all` many. A change of a
 # rule deserves --hypothesis-profile thousands. No deadline: how long one takes tells how busy the machine is.
@@ -150,6 +152,7 @@ def laboratory(servers: int) -> Iterator[Ensemble]:
     As Java processes where that is possible at once: a third less processor time than as containers, for the
     same servers. What is about containers starts its own.
     """
+    require_zookeeper()
     command = [sys.executable, "-m", "lab", "servers", "--servers", str(servers), "--json"]
     command += ["--until-stdin-closes", *(["--backend", "java"] if java_install.find() else [])]
     pipes: dict[str, Any] = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}

@@ -2,6 +2,8 @@
 
 import subprocess
 
+from tests.prerequisites import require_program
+
 # Key usage and key identifier of each kind's CA; a leaf's authority key identifier is its CA's, where there
 # is one. RFC 5280 asks for all of them; the CAs of MicroK8s, EKS, old GKE and hand-made clusters lack some.
 KINDS = {
@@ -13,6 +15,7 @@ KINDS = {
 
 def make(folder, address, kind="complete"):
     """(the CA's certificate, the server's, the server's key), valid for two days and this IP address."""
+    require_program("openssl")
     folder.mkdir(parents=True, exist_ok=True)
     usage, identifier = KINDS[kind]
     ca, leaf = folder / "ca", folder / "leaf"

@@ -75,7 +75,7 @@ def default_run(request, simulate, tmp_path_factory):
             before = roots(ensemble.hosts)
             played = play(demo, "--history", str(file), zookeeper=zookeeper)
             # The machine stood still, so an act is shown twice, or nothing could be decided: once more.
-            if "(disturbed: " in played.stdout or played.status == IN_DOUBT:
+            if played.status == IN_DOUBT or (played.status == 0 and "(disturbed: " in played.stdout):
                 played = play(demo, "--history", str(file), zookeeper=zookeeper)
             left = {root for root in roots(ensemble.hosts) - before if root.startswith(f"{demo}-")}
         return DefaultRun(played, read_history(file.read_text(encoding="utf-8").splitlines()), left)

@@ -18,9 +18,12 @@ from pathlib import Path
 
 import pytest
 
+from app.demo.story import IN_DOUBT
 from app.zookeeper import client as zk, paths
-from tests.commands import ended, surroundings
+from tests.commands import surroundings
 from tests.conftest import ROOT, visit
+from tests.inconclusive import InconclusiveRunError
+from tests.processes import running_processes
 
 SCRIPTS = {
     "easy": "demo_easy_eventual.py",
@@ -73,7 +76,13 @@ class Played:
         return [_ACT.sub("", act[0]) for act in self.acts]
 
     def held(self):
-        """Whether it says so, with the right status, complains of nothing and leaves nothing."""
+        """Assert that the verdict is "held", and that the run printed no error and left nothing behind.
+
+        Raises:
+            InconclusiveRunError: The run ended with the exit status for "in doubt".
+        """
+        if self.status == IN_DOUBT:
+            raise InconclusiveRunError(str(self))
         assert self.verdict.startswith("VERDICT held: "), str(self)
         assert (self.status, self.stderr, self.left) == (0, "", []), str(self)
         return True
@@ -83,6 +92,11 @@ class Played:
             f"{self.demo}: status {self.status} after {self.seconds:.1f} s\n"
             f"--- standard output\n{self.stdout}\n--- standard error\n{self.stderr}"
         )
+
+
+def all_held(runs):
+    """Assert that every run held. Inconclusive runs come last, so that their rerun cannot hide a violation."""
+    return all(run.held() for run in sorted(runs, key=lambda run: run.status == IN_DOUBT))
 
 
 def acts_in(text):
@@ -243,9 +257,8 @@ def play_at_once(runs, zookeeper, within_s=RUN_S):
 
 def processes_of(mark):
     """(id, command) of the processes in whose environment ``mark`` stands."""
-    listed = ended("ps", "axeww", "-o", "pid=,args=", check=True)
-    found = [line.strip().split(maxsplit=1) for line in listed.stdout.splitlines() if mark in line]
-    return [(int(pid), line[:200]) for pid, line in found]
+    processes = running_processes(with_environment=True)
+    return [(pid, line[:200]) for pid, line in processes.items() if mark in line]
 
 
 def _end_all(mark):

@@ -85,7 +85,7 @@ def test_the_simulation_plays_all_worlds_but_the_workers(tmp_path):
         ("proof chaos", UNREACHABLE),
         ("proof bench", UNREACHABLE),
         ("lab servers", UNREACHABLE),
-        ("lab run -- python", UNREACHABLE),
+        ("lab run -- python3", UNREACHABLE),
     ],
 )
 def test_what_is_not_there_names_the_way_to_it(command, status):

@@ -4,8 +4,10 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
+from app.demo.story import IN_DOUBT
 from tests.commands import ended, surroundings
 from tests.conftest import ROOT
+from tests.inconclusive import InconclusiveRunError
 
 DOCS = ROOT / "docs"
 PAGES = [
@@ -60,6 +62,8 @@ def typed(command, servers):
     """Run a command as a user types it, with these servers and no others; the last line that it says."""
     # Patience: one of them is a file of tests.
     done = ended("sh", "-c", command, env=surroundings() | servers, input="\n" * 40, timeout=580)
+    if done.returncode == IN_DOUBT:
+        raise InconclusiveRunError(done.stdout[-2000:])
     convicted = "--weak" in command  # a quorum that is too small, and all else ends well
     assert done.returncode == int(convicted), done.stdout[-2000:] + done.stderr[-2000:]
     return done.stdout.rstrip("\n").rpartition("\n")[2]

@@ -5,7 +5,6 @@ import json
 import re
 import signal
 import socket
-import subprocess
 
 import httpx
 import pytest
@@ -14,6 +13,7 @@ from lab import kubernetes_page
 from lab.interrupts import Interrupts
 from lab.kubectl import ClusterError
 from tests.conftest import until
+from tests.processes import running_processes
 
 pytestmark = pytest.mark.whole
 
@@ -177,5 +177,4 @@ def test_ctrl_c_ends_it_and_its_port_forward(cluster):
     assert "Traceback" not in errors
     forwards = [str(one["pid"]) for one in cluster.asked() if "port-forward" in one["asked"]]
     assert forwards
-    alive = subprocess.run(["ps", "-p", ",".join(forwards)], capture_output=True, timeout=SOON_S, check=False)
-    assert alive.returncode == 1
+    assert not {*map(int, forwards)} & running_processes().keys()

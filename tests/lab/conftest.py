@@ -10,17 +10,19 @@ from lab.backends import start_ensemble
 from lab.console import print_to_stderr
 from lab.ensemble import UnavailableError
 from tests.lab.supervisor import supervisor
+from tests.prerequisites import require_zookeeper
 
 
 def need(backend, image=docker_engine.IMAGE):
     """Skip, with the reason, where this machine can't run the backend (or fail, if it was promised)."""
+    require_zookeeper()
     try:
         if backend == "docker":
             engine = docker_engine.connect()
             docker_engine.ensure_image(engine, image, print_to_stderr, time.sleep)
             engine.close()
         else:
-            java_install.find_or_install(print_to_stderr)
+            java_install.look()
     except UnavailableError as exc:
         if backend == "docker" and os.environ.get("REQUIRE_DOCKER") == "1":
             pytest.fail(f"REQUIRE_DOCKER=1, but {exc}")

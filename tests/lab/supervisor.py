@@ -17,8 +17,9 @@ import pytest
 
 from lab import docker_engine
 from lab.ensemble import UnavailableError
-from tests.commands import ended, surroundings
+from tests.commands import surroundings
 from tests.conftest import ROOT, until
+from tests.processes import running_processes
 
 RUN_S = 200  # patience costs nothing
 NEW_MASTER_S = 60.0
@@ -53,8 +54,7 @@ class Supervisor:
     def leftovers(self):
         """Temporary files, processes and containers that are still there."""
         left = [str(path) for path in self.directory.iterdir()]
-        processes = ended("ps", "-eo", "args", check=True)
-        left += [line for line in processes.stdout.splitlines() if str(self.directory) in line]
+        left += [line for line in running_processes().values() if str(self.directory) in line]
         return left + [name for process in self._started for name in of_engine(process.pid)]
 
     def close(self):

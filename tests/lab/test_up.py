@@ -20,6 +20,7 @@ from lab.interrupts import Interrupts
 from lab.workers import Workers, WorkersError
 from tests.conftest import laboratory, nobody_listens, until
 from tests.lab.supervisor import NEW_MASTER_S, RUN_S, Running, alive, answer, supervisor
+from tests.prerequisites import require_zookeeper
 
 SMALL = ("--workers", "3", "--servers", "1", "--port", "0")
 
@@ -27,6 +28,7 @@ SMALL = ("--workers", "3", "--servers", "1", "--port", "0")
 @pytest.fixture(scope="module")
 def cluster():
     """One for many tests: who is killed comes back."""
+    require_zookeeper()
     with supervisor() as opened:
         yield Running(opened.start("up", *SMALL, "--restart", "--json"))
 
