@@ -15,8 +15,9 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
-      - run: make lint
+      - run: make lint lint-js
       - run: make test
+        env: {REQUIRE_ZOOKEEPER: "1"}
   cluster:
     runs-on: ubuntu-latest # has Docker, kubectl and kind, and no cluster: make test-cluster makes one
     timeout-minutes: 40
