@@ -13,7 +13,7 @@ from app.demo.story import IN_DOUBT
 from app.zookeeper import paths
 from tests.commands import python, surroundings
 from tests.conftest import visit
-from tests.demos.playing import DEMOS, Playing, play, play_at_once, processes_of, roots
+from tests.demos.playing import DEMOS, Playing, all_held, play, play_at_once, processes_of, roots
 
 pytestmark = pytest.mark.whole
 
@@ -38,7 +38,7 @@ def test_the_laboratory_starts_a_zookeeper_runs_a_demo_on_it_and_leaves_nothing(
 def test_all_three_and_each_twice_hold_side_by_side(ensemble):
     before = roots(ensemble.hosts)
     runs = [(demo, "--operations", "40", "--protocol", "full") for demo in DEMOS] * 2
-    assert all(played.held() for played in play_at_once(runs, {"ZK_HOSTS": ensemble.hosts}))
+    assert all_held(play_at_once(runs, {"ZK_HOSTS": ensemble.hosts}))
     assert roots(ensemble.hosts) <= before  # what an earlier test has left may be swept
 
 
@@ -107,7 +107,7 @@ def test_runs_hold_if_all_of_zookeeper_is_away_for_five_seconds(single_server, a
         one.leave_alone()
     time.sleep(5)
     single_server.servers.restart(1)
-    assert all(one.finish().held() for one in playing)
+    assert all_held([run.finish() for run in playing])
 
 
 def test_runs_are_in_doubt_if_zookeeper_does_not_come_back(single_server, all_three):
