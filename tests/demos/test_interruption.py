@@ -22,22 +22,30 @@ ENDLESS = ("--protocol", "full", "--operations", "100000")
 
 
 @pytest.mark.parametrize(
-    ("demo", "number", "where", "options"),
+    ("demo", "number", "where"),
     [
-        ("easy", signal.SIGINT, "Act 3", ENDLESS),
-        ("easy", signal.SIGINT, "[Enter]", ["--step"]),
-        ("medium", signal.SIGTERM, "; faults: ", ENDLESS),  # into its load
-        ("hard", signal.SIGINT, "; faults: ", ENDLESS),
+        ("easy", signal.SIGINT, "Act 3"),
+        ("medium", signal.SIGTERM, "; faults: "),  # into its load
+        ("hard", signal.SIGINT, "; faults: "),
     ],
 )
-def test_a_signal_in_the_middle_ends_a_run_that_leaves_nothing(demo, number, where, options, single_server):
-    talkative = "--step" in options
-    with Playing(demo, *options, zookeeper=single_server.zookeeper, talkative=talkative) as playing:
+def test_a_signal_in_the_middle_ends_a_run_that_leaves_nothing(demo, number, where, single_server):
+    with Playing(demo, *ENDLESS, zookeeper=single_server.zookeeper) as playing:
         playing.wait_for(where)
         time.sleep(1.0)
         (root,) = roots(single_server.hosts)
         assert root.startswith(f"{demo}-")
         playing.send(number)
+        assert_interrupted(playing.finish())
+    assert roots(single_server.hosts) == set()
+
+
+def test_ctrl_c_while_waiting_for_enter_leaves_nothing(single_server):
+    with Playing("easy", "--step", zookeeper=single_server.zookeeper, talkative=True) as playing:
+        playing.wait_for("[Enter]")
+        (root,) = roots(single_server.hosts)
+        assert root.startswith("easy-")
+        playing.send(signal.SIGINT)
         assert_interrupted(playing.finish())
     assert roots(single_server.hosts) == set()
 

@@ -12,7 +12,7 @@ from app.checker.parsing import read_history
 from app.demo.story import IN_DOUBT
 from app.zookeeper import paths
 from tests.commands import python, surroundings
-from tests.conftest import visit
+from tests.conftest import leader_of, visit
 from tests.demos.playing import DEMOS, Playing, all_held, play, play_at_once, processes_of, roots
 
 pytestmark = pytest.mark.whole
@@ -77,6 +77,20 @@ def test_the_full_protocol_holds_under_random_faults_where_enough_of_the_load_en
     assert re.search(r"\d x (cut|slow|crash)(?! way)", load), load
     assert re.search(r"\d x (cut|slow) link", load), load
     assert ensemble.control is None or re.search(r"\d x (kill|pause|partition) server", load), load
+
+
+@pytest.mark.parametrize("demo", DEMOS)
+def test_a_load_survives_the_sigkill_of_the_leader(demo, ensemble, servers):
+    operations = {"easy": "450", "medium": "150", "hard": "450"}[demo]  # some seven seconds
+    options = ("--protocol", "full", "--operations", operations, "--faults", "none")
+    with Playing(demo, *options, zookeeper={"ZK_HOSTS": ensemble.hosts}) as playing:
+        leader = leader_of(servers)  # before the load, since a busy machine may take seconds to say so
+        playing.wait_for_the_load()
+        servers.kill(leader)
+        assert "meanwhile: " not in playing.stdout, "the load was over before the leader was killed"
+        time.sleep(4)
+        servers.mend()
+        assert playing.finish().held()
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from app.consistency.engine.disk import Disk, sha256
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.replicas import ReplicaHost
 from app.consistency.engine.transactions import Ack, job_id_for
-from app.consistency.eventual import INITIAL
+from app.consistency.eventual import INITIAL, ConfigReplica
 from app.consistency.primary_backup import Backup
 from app.consistency.quorum import Register
 from app.demo import by_hand
@@ -69,6 +69,14 @@ def test_each_of_them_is_used_by_the_demo(demo, names):
     assert set(names) <= used
 
 
+def test_the_quorum_sizes_are_those_of_the_course_notes():
+    assert (hard.N, hard.W, hard.R) == (5, 3, 3)
+
+
+def test_the_global_configuration_is_a_dictionary_with_the_notes_name():
+    assert isinstance(easy.global_app_config, dict)
+
+
 def test_importing_the_demos_says_nothing_and_asks_nobody():
     with closing(socket.create_server(("127.0.0.1", 0))) as listener:
         listener.settimeout(0.3)
@@ -88,11 +96,30 @@ def initial(monkeypatch):
     monkeypatch.setattr(easy, "global_app_config", dict(INITIAL))
 
 
+@pytest.fixture
+def config(place):
+    """A client on a store whose configuration is the initial one."""
+    client = place.client()
+    zk.wait(client.create_async(paths.CONFIG, b'{"chunk_size": 1024}', makepath=True), zk.Deadline(20))
+    return client
+
+
+def test_the_watch_stores_the_configuration_that_it_receives():
+    easy.watch_global_config(b'{"chunk_size": 512, "reducers": 3}', None, None)
+    assert easy.global_app_config == {"chunk_size": 512, "reducers": 3}
+
+
 def test_the_watch_keeps_the_last_good_value_when_it_is_told_nonsense():
-    good = b'{"chunk_size": 512, "reducers": 3}'
-    for text in (good, easy.SMUGGLED, b'{"chunk_size": -1}', b"", None):
+    for text in (b'{"chunk_size": 512}', easy.SMUGGLED, b'{"chunk_size": -1}', b"", None):
         easy.watch_global_config(text, None, None)
-        assert easy.global_app_config == {"chunk_size": 512, "reducers": 3}
+        assert easy.global_app_config == {"chunk_size": 512}
+
+
+def test_a_pushed_update_reaches_a_replica(config, place):
+    replica = place.started(ConfigReplica(place.client(), "replica-1"))
+    pushed = easy.master_push_update(client=config)
+    eventually(lambda: replica.copy.mzxid >= pushed.mzxid, SOON_S)
+    assert replica.copy.value == {"chunk_size": 2048}
 
 
 # --- medium ---------------------------------------------------------------------------------------------

@@ -135,6 +135,13 @@ def test_the_stale_replicas_are_those_of_the_table():
     assert f"the hosts are back; stale: {', '.join(stale)}. Any" in said
 
 
+def test_a_refused_write_leaves_the_last_completed_value(hard):
+    found = re.search(r"a read returns (\S+); before the write it was (\S+)", hard.said_in(8))
+    assert found
+    assert found[1] == found[2]
+    assert found[1] not in {write.value for write in writes(hard.history.operations, "refused")}
+
+
 @pytest.mark.parametrize(("acks", "ending"), [((1, 4, 5), "complete"), ((1, 4), "NOT complete")])
 def test_whether_a_write_is_complete_comes_from_its_acks(acks, ending):
     replicas = MagicMock(hosts=[MagicMock() for _ in range(5)], quorum=Quorum())

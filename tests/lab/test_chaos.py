@@ -7,8 +7,10 @@ import sys
 
 import pytest
 
+from app.demo.story import IN_DOUBT
 from tests.commands import ended
 from tests.conftest import ROOT, until
+from tests.inconclusive import InconclusiveRunError
 from tests.lab.supervisor import alive
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
@@ -17,20 +19,33 @@ LOADS = ("register write", "register read", "trio write", "trio read", "configur
 CHAOS = [sys.executable, "-m", "proof", "chaos"]
 
 
-def test_nothing_is_lost_or_done_twice_while_every_kind_of_load_meets_faults():
+@pytest.fixture(scope="module")
+def report():
+    """The JSON report of one run that ended with a verdict."""
     done = ended(*CHAOS, "--minutes", "0.3", "--seed", "4", "--json", timeout=580)
-    # "In doubt" is honest on a machine that is too busy for most operations.
-    assert done.returncode in (0, 4), done.stdout + done.stderr
-    told = json.loads(done.stdout)
-    assert told["verdict"] == {0: "held", 4: "in doubt"}[done.returncode]
-    assert told["violations"] == []
-    assert "violated" not in told["promises"].values()
-    operations = told["operations"]
-    for what in LOADS:
-        asked = {ending for ending in operations if ending.startswith(f"{what}: ")}
-        assert asked, operations
-        assert {f"{what}: ok", f"{what}: stored"} & asked or told["verdict"] == "in doubt", operations
-    assert sum(told["faults"].values()) > 0
+    if done.returncode == IN_DOUBT:
+        raise InconclusiveRunError(done.stdout + done.stderr)
+    assert done.returncode in (0, 1), done.stdout + done.stderr
+    assert done.stdout, done.stderr
+    parsed = json.loads(done.stdout)
+    assert parsed["verdict"] == ("violated" if done.returncode else "held")
+    return parsed
+
+
+def test_nothing_is_lost_and_nothing_is_done_twice(report):
+    assert report["violations"] == []
+    assert "violated" not in report["promises"].values()
+    assert report["verdict"] == "held"
+
+
+def test_every_kind_of_operation_succeeds_at_least_once(report):
+    operations = report["operations"]
+    for load in LOADS:
+        assert {f"{load}: ok", f"{load}: stored"} & set(operations), (load, operations)
+
+
+def test_the_run_injects_faults(report):
+    assert sum(report["faults"].values()) > 0
 
 
 def test_an_interrupted_run_leaves_no_process_behind(tmp_path):

@@ -2,7 +2,6 @@
 
 import os
 import signal
-from unittest.mock import Mock
 
 import pytest
 
@@ -34,17 +33,9 @@ def log(monkeypatch, tmp_path):
     return log
 
 
-def test_all_run_in_order_the_worst_status_counts_and_a_line_for_each_sums_it_up(log, capfd):
+def test_all_run_in_order_and_the_worst_status_counts(log):
     assert command_line.main(["demo"]) == 1
     assert log.read_text() == "easy []\nmedium []\nhard []\n"
-    said = capfd.readouterr().err
-    assert [line.split()[1:3] for line in said.splitlines() if line.startswith("lab:   ")] == [
-        ["easy", "in"],
-        ["medium", "VIOLATED"],
-        ["hard", "held"],
-    ]
-    assert 'make demo OPTIONS="--step"' in said
-    assert "full protocol" not in said  # with --protocol notes it is the notes' listing that ran
 
 
 def test_those_named_run_with_the_options_and_each_is_announced_with_its_claim(log, capfd):
@@ -53,6 +44,18 @@ def test_those_named_run_with_the_options_and_each_is_announced_with_its_claim(l
     assert [line.split(":")[1] for line in announced] == [" demo hard", " demo easy"]
     assert "to its users they look like one copy" in announced[0]
     assert log.read_text() == "hard ['--seed', '3', '--json']\neasy ['--seed', '3', '--json']\n"
+
+
+def test_the_summary_has_one_verdict_for_each_demo(log, capfd):
+    command_line.main(["demo"])
+    said = capfd.readouterr().err
+    assert [line.split()[1:3] for line in said.splitlines() if line.startswith("lab:   ")] == [
+        ["easy", "in"],
+        ["medium", "VIOLATED"],
+        ["hard", "held"],
+    ]
+    assert 'make demo OPTIONS="--step"' in said
+    assert "full protocol" not in said  # with --protocol notes it is the notes' listing that ran
 
 
 def test_a_demo_of_ones_own_is_found_by_its_name(log, monkeypatch, capfd):
@@ -110,8 +113,11 @@ def test_simulated_goes_to_the_demos_and_no_servers_are_looked_for(log, monkeypa
 
 
 def test_a_backend_that_was_asked_for_and_is_not_there_is_no_reason_to_simulate(log, monkeypatch):
+    def unavailable(*_):
+        raise UnavailableError("no engine")
+
     monkeypatch.delenv("ZK_HOSTS")
-    monkeypatch.setattr(backends, "BACKENDS", {"docker": Mock(side_effect=UnavailableError("no engine"))})
+    monkeypatch.setattr(backends, "BACKENDS", {"docker": unavailable})
     assert command_line.main(["demo", "hard", "--backend", "docker"]) == 3
     assert not log.exists()
 

@@ -1,10 +1,13 @@
 """The matrix on real servers, with real faults: each row is measured, and what is whole violates nothing."""
 
 import json
+from itertools import chain
 
 import pytest
 
+from app.demo.story import IN_DOUBT
 from tests.commands import python
+from tests.inconclusive import InconclusiveRunError
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
 
@@ -12,24 +15,49 @@ pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
 ROWS = ("notes-quorum", "quorum")
 
 
-def test_each_row_is_measured_and_behind_each_violation_there_is_a_witness_with_its_timeline(tmp_path):
-    """That a weak one is convicted no storm can promise: tests/integration/test_matrix_systems.py does."""
-    options = ["--rows", ",".join(ROWS), "--seed", "1", "--json", "--html", str(tmp_path)]
+@pytest.fixture(scope="module")
+def pages(tmp_path_factory):
+    return tmp_path_factory.mktemp("matrix")
+
+
+@pytest.fixture(scope="module")
+def measured(pages):
+    """The JSON report of one run that ended with a verdict. The run starts its own ensemble."""
+    options = ["--rows", ",".join(ROWS), "--seed", "1", "--json", "--html", str(pages)]
     done = python("-m", "proof", "matrix", *options, timeout=580)
-    # "In doubt" is honest on a machine that is too busy to go quiet.
-    assert done.returncode in (0, 4), done.stderr
+    if done.returncode == IN_DOUBT:
+        raise InconclusiveRunError(done.stdout + done.stderr)
+    assert done.returncode in (0, 1), done.stdout + done.stderr
     assert done.stdout, done.stderr
-    told = json.loads(done.stdout)
-    assert told["verdict"] == ("in doubt" if done.returncode else "held"), told["sentence"]
-    assert [(row["mechanism"], row["faults"]) for row in told["rows"]] == [
+    report = json.loads(done.stdout)
+    assert report["verdict"] == ("violated" if done.returncode else "held"), report["sentence"]
+    return report
+
+
+def violated(measured, mechanism):
+    cells = [row["cells"].values() for row in measured["rows"] if row["mechanism"] == mechanism]
+    return [cell for cell in chain(*cells) if cell["verdict"] == "violated"]
+
+
+def test_each_row_is_measured_without_faults_and_under_them(measured):
+    assert [(row["mechanism"], row["faults"]) for row in measured["rows"]] == [
         (name, faults) for name in ROWS for faults in ("none", "standard")
     ]
-    assert all(row["operations"] > 0 for row in told["rows"])
-    cells = [(row["mechanism"], cell) for row in told["rows"] for cell in row["cells"].values()]
-    violated = [(mechanism, cell) for mechanism, cell in cells if cell["verdict"] == "violated"]
-    assert all(mechanism != "quorum" for mechanism, _ in violated)
-    assert all(cell["witness"] and cell["indexes"] for _, cell in violated)
-    index = (tmp_path / "index.html").read_text(encoding="utf-8")
-    timelines = {page.name for page in tmp_path.glob("*.html")} - {"index.html"}
-    assert bool(timelines) == bool(violated)
+    assert all(row["operations"] > 0 for row in measured["rows"])
+
+
+def test_the_full_quorum_protocol_violates_no_model(measured):
+    assert violated(measured, "quorum") == []
+    assert measured["verdict"] == "held", measured["sentence"]
+
+
+def test_each_violation_of_the_naive_version_has_a_witness(measured):
+    """Random faults may cause no violation. tests/integration/test_matrix_systems.py forces one."""
+    assert all(cell["witness"] and cell["indexes"] for cell in violated(measured, "notes-quorum"))
+
+
+def test_behind_each_witness_there_is_a_timeline(measured, pages):
+    index = (pages / "index.html").read_text(encoding="utf-8")
+    timelines = {page.name for page in pages.glob("*.html")} - {"index.html"}
+    assert bool(timelines) == any(violated(measured, mechanism) for mechanism in ROWS)
     assert all(f'href="{page}"' in index for page in timelines)

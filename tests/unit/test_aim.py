@@ -41,7 +41,12 @@ def test_it_waits_for_its_moment_and_no_other():
     moments.now(Moment.COPIED)  # the next operation's: nobody waits any more
     eventlet.sleep(0)
     assert over == ["struck"]
-    assert not waiting(moments, Moment.COPIED), "that one has passed"
+
+
+def test_it_waits_for_no_moment_that_has_passed():
+    moments = Moments()
+    moments.now(Moment.COPIED)
+    assert not waiting(moments, Moment.COPIED)
 
 
 def test_all_who_wait_strike_before_the_operation_goes_on_and_know_whom_it_concerns():
@@ -58,7 +63,7 @@ def test_without_a_moment_or_where_it_does_not_come_it_strikes_at_any_time():
     Moments().wait(Moment.CLAIMED, 0.001)
 
 
-def test_a_writes_moments_are_its_last_answer_and_its_first_acknowledgement_and_a_read_has_none():
+def test_a_writes_moments_are_its_last_answer_and_its_first_acknowledgement():
     moments = Moments()
     progress = WriteProgress(moments, 3)
     progress.begins()
@@ -72,8 +77,15 @@ def test_a_writes_moments_are_its_last_answer_and_its_first_acknowledgement_and_
     progress.on_ack(Version(1, "a"), 1)
     eventlet.sleep(0)
     assert over
+
+
+def test_a_read_does_not_trigger_a_fault_that_waits_for_a_write():
+    moments = Moments()
+    progress = WriteProgress(moments, 1)
+    progress.begins()
+    progress.on_answer(1, UNWRITTEN)
     over = waiting(moments, Moment.VERSION_KNOWN)
-    for _ in range(5):  # no write has begun
+    for _ in range(5):
         progress.on_answer(1, UNWRITTEN)
     eventlet.sleep(0)
     assert not over

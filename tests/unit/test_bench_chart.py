@@ -20,54 +20,81 @@ def chart():
     return import_module("proof.bench.chart")
 
 
-def drawn(told):
-    return ElementTree.fromstring(chart().as_svg(told))
+def drawn(measurements):
+    return ElementTree.fromstring(chart().as_svg(measurements))
 
 
-def words(told):
-    return {node.text or "" for node in drawn(told).iter(f"{SVG}text")}
+def words(measurements):
+    return {node.text or "" for node in drawn(measurements).iter(f"{SVG}text")}
 
 
-def test_all_of_a_run_stands_in_one_file_whatever_its_names_are():
-    told = report()
-    told.machine["price"] = "$1 $2"  # no formula
-    text, said = chart().as_svg(told), words(told)
-    for row in told.rows:
-        assert row.operation in said
-        assert any(text.startswith(f"{row.ratio:.2f} (1.5)") for text in said)
-    for growth in told.growths:
-        assert {growth.title, growth.load, growth.value} <= said
-        assert {f"{one.of}: exponent {one.fit.exponent:.2f}" for one in growth.series} <= said
-        assert {str(point.load) for point in growth.series[0].points} <= said
-    assert {"ours", "floor", "the notes' listing"} <= said
-    assert any("system <&>, price $1 $2" in text for text in said)
-    assert all(place.startswith("#") for place in re.findall(r"(?:href=\"|url\()([^\")]+)", text))
-    assert not re.search(r"<script|<image|@import", text)
-    assert "fill: #ffffff" in text.partition("<text")[0]  # its own background
-    assert chart().as_svg(told) == text
+def test_every_operation_is_there_with_its_ratio():
+    measurements = report()
+    labels = words(measurements)
+    for row in measurements.rows:
+        assert row.operation in labels
+        assert any(text.startswith(f"{row.ratio:.2f} (1.5)") for text in labels)
+    assert {"ours", "floor", "the notes' listing"} <= labels
+
+
+@pytest.mark.whole
+def test_every_growth_has_title_units_exponents_and_its_loads():
+    labels = words(report())
+    for growth in report().growths:
+        assert {growth.title, growth.load, growth.value} <= labels
+        assert {f"{series.of}: exponent {series.fit.exponent:.2f}" for series in growth.series} <= labels
+        assert {str(point.load) for point in growth.series[0].points} <= labels
 
 
 def with_another(values):
     """The same, with a second series in its growth."""
-    told, line = report(), Series("another", tuple(map(Point, (3, 17, 51), values)))
-    told.growths = [replace(growth, series=(*growth.series, line)) for growth in told.growths]
-    return told
+    measurements, line = report(), Series("another", tuple(map(Point, (3, 17, 51), values)))
+    measurements.growths = [replace(growth, series=(*growth.series, line)) for growth in measurements.growths]
+    return measurements
 
 
 @pytest.mark.whole
 def test_every_series_has_a_mark_for_each_point():
-    def marks(told):
+    def marks(measurements):
         """Of the second colour."""
-        return sum("#d55e00" in node.attrib.get("style", "") for node in drawn(told).iter(f"{SVG}use"))
+        return sum(
+            "#d55e00" in node.attrib.get("style", "") for node in drawn(measurements).iter(f"{SVG}use")
+        )
 
     assert marks(with_another((1, 2, 3))) - marks(report()) == 3 + 1  # the last one is the legend's
 
 
 @pytest.mark.whole
 def test_an_axis_spans_a_decade_so_that_what_hardly_changes_looks_flat():
-    told = with_another((9, 10, 9))
-    told.growths = [replace(growth, series=growth.series[1:]) for growth in told.growths]
-    assert {"5", "10", "20"} <= words(told)
+    measurements = with_another((9, 10, 9))
+    measurements.growths = [replace(growth, series=growth.series[1:]) for growth in measurements.growths]
+    assert {"5", "10", "20"} <= words(measurements)
+
+
+@pytest.fixture(scope="module")
+def svg():
+    return chart().as_svg(report())
+
+
+def test_the_chart_refers_to_no_other_file(svg):
+    assert all(place.startswith("#") for place in re.findall(r"(?:href=\"|url\()([^\")]+)", svg))
+    assert not re.search(r"<script|<image|@import", svg)
+
+
+def test_the_chart_has_its_own_background(svg):
+    assert "fill: #ffffff" in svg.partition("<text")[0]
+
+
+@pytest.mark.whole
+def test_names_are_escaped_and_dollar_signs_start_no_formula():
+    measurements = report()
+    measurements.machine["price"] = "$1 $2"
+    assert any("system <&>, price $1 $2" in text for text in words(measurements))
+
+
+@pytest.mark.whole
+def test_the_same_measurements_give_the_same_file(svg):
+    assert chart().as_svg(report()) == svg
 
 
 @pytest.mark.whole

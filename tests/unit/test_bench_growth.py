@@ -32,12 +32,16 @@ def test_a_power_law_is_found_as_it_is(exponent):
     assert (fit.exponent, fit.factor, fit.off_by) == pytest.approx((exponent, 7.0, 1.0))
 
 
-def test_how_far_the_worst_point_is_off_and_where_the_curve_is_going_shows():
-    points = Point(1, 1.0), Point(10, 10.0), Point(100, 200.0)
+def test_a_fit_reports_its_largest_deviation():
+    fit = fitted([Point(1, 1.0), Point(10, 10.0), Point(100, 200.0)])
     # The line passes so that the middle point is the worst: 2 ** (1/3) below it.
-    fit = Series("a time", points).fit
     assert (fit.exponent, fit.off_by) == pytest.approx((1 + math.log10(2) / 2, 2 ** (1 / 3)))
-    assert Series("a time", points).last_step == pytest.approx(1 + math.log10(2))
+
+
+def test_the_last_step_has_its_own_exponent():
+    flat_then_linear = [Point(1, 5.0), Point(10, 5.0), Point(100, 50.0)]
+    assert Series("a time", tuple(flat_then_linear)).last_step == pytest.approx(1.0)
+    assert fitted(flat_then_linear).exponent == pytest.approx(0.5)
 
 
 @pytest.mark.parametrize(

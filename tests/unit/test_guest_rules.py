@@ -9,6 +9,7 @@ import pytest
 from app import errors
 from app.checker.history import FaultEvent, History, Operation, Recorder
 from app.checker.judges import judge_copies, most_down
+from app.checker.wording import by_number
 from app.cluster.messages import Entry, Part, PrimaryStatus, Reply, Report, Request
 from app.demo.faults import TO_PARTICIPANTS, Powers
 from app.demo.nemesis import Moments, Turns, nemesis
@@ -68,6 +69,11 @@ def test_a_report_is_as_10_1_has_it():
 def test_an_ask_that_does_not_fit_is_not_understood(data):
     with pytest.raises(Malformed):
         Request.from_bytes(data)
+
+
+def test_workers_are_taken_in_the_order_of_their_numbers():
+    names = ["worker-10", "worker-2", "zk", "worker-1", "worker"]
+    assert sorted(names, key=by_number) == ["worker", "worker-1", "worker-2", "worker-10", "zk"]
 
 
 def test_copies_of_pods_that_are_gone_at_the_end_need_not_converge_and_those_that_are_back_must():

@@ -3,6 +3,7 @@
 import pytest
 
 from app.system import container_bytes
+from tests.commands import python
 
 
 @pytest.mark.parametrize(
@@ -26,3 +27,9 @@ def test_the_lowest_limit_counts(tmp_path, groups, files, limit):
         (root / name).write_text(said, encoding="ascii")
 
     assert container_bytes(process, root) == limit
+
+
+def test_a_worker_imports_neither_numpy_nor_pillow():
+    look = "import sys, app.web.site, app.worker; sys.exit(bool({'numpy', 'PIL'} & set(sys.modules)))"
+
+    assert python("-c", look).returncode == 0

@@ -1,7 +1,6 @@
 """What a worker tells its pages, and what that costs it while many jobs run."""
 
 from types import SimpleNamespace
-from unittest.mock import Mock
 
 import eventlet
 
@@ -29,22 +28,35 @@ def test_each_running_job_keeps_its_tasks_however_many_there_are():
     assert len(grid.view()) == 10
 
 
-def test_the_input_of_a_running_job_is_opened_once_and_again_if_a_page_asks_for_it_later(tmp_path):
-    """Others have displaced it by then."""
-    shared, opened, jobs = Volume(tmp_path), [], running(5)
+def test_the_input_of_a_running_job_is_opened_once(tmp_path):
+    shared, opened = Volume(tmp_path), []
     watched = SimpleNamespace(upload=lambda *job: opened.append(job) or shared.upload(*job))
-    previews = Previews(watched, SimpleNamespace(call=lambda call, file, patience_s: file.read()))
+    previews, jobs = Previews(watched, None), running(5)
     for progress in jobs * 2:
+        shared.upload(progress.id, MANIFEST.sha256).write_bytes(b"x")
+        previews.hold(progress)
+        eventlet.sleep(0.01)
+    previews.release()
+    assert len(opened) == len(jobs)
+
+
+def test_an_input_that_others_have_displaced_is_shown_when_a_page_asks_for_it(tmp_path):
+    shared, jobs = Volume(tmp_path), running(5)
+    drawn = SimpleNamespace(call=lambda call, file, patience_s: file.read())
+    previews = Previews(shared, drawn)
+    for progress in jobs:
         shared.upload(progress.id, MANIFEST.sha256).write_bytes(progress.id.encode())
         previews.hold(progress)
         eventlet.sleep(0.01)
-    assert len(opened) == len(jobs)
     assert previews.get(jobs[0], "before") == b"0"
     previews.release()
 
 
 def test_what_no_page_can_be_told_costs_no_job(caplog):
-    events = Events(Mock(heard=Mock(side_effect=AttributeError("another shape"))))
+    def heard(*_):
+        raise AttributeError("another shape")
+
+    events = Events(SimpleNamespace(heard=heard))
     events.job(running(1)[0])
     events.step("published", "0")
     assert caplog.text.count("AttributeError: another shape") == 2

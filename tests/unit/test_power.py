@@ -5,7 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from proof.mutants import TOP, Mutant, catalogue
+from app.errors import BadSettingError
+from proof.mutants import TOP, Mutant, apply, catalogue
 from proof.power import trial as trials
 from proof.power.trial import CONTROL, Trial, judged
 
@@ -66,6 +67,15 @@ def test_mutants_are_chosen_by_name_or_by_world_each_world_with_its_control():
     assert names[0] == ("eventual", CONTROL)
     assert {world for world, _ in names} == {"quorum", "eventual"}
     assert len(trials.chosen(None)) == len(catalogue()) + len({one.world for one in catalogue()})
+
+
+def test_a_mutant_that_is_not_there_is_refused():
+    with pytest.raises(BadSettingError, match="there is no mutant 'no_such'"):
+        trials.chosen(["no_such", "clients_id"])
+
+
+def test_the_control_changes_nothing(tmp_path):
+    assert apply(trials.chosen(["quorum"])[0].patch, tmp_path) == []
 
 
 def test_more_seeds_are_worth_more():

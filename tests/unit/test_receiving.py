@@ -9,13 +9,6 @@ from app.web.answers import BadRequest
 from app.web.receiving import receive
 
 FILE = b'form-data; name="image"; filename="a.png"'
-THAT_KEEP_THEIR_SHAPE = (
-    "Screenshot 2026-12-18 at 9.41.00\u202fAM.png",
-    "写真\u3000一.png",
-    "👩\u200d👩\u200d👧.png",
-    "می\u200cخواهم.txt",
-    "🏴󠁧󠁢󠁥󠁮󠁧󠁿❤\ufe0f.png",
-)
 
 
 @pytest.fixture
@@ -55,12 +48,29 @@ def received(tmp_path):
         (b"filename*=none''x%20y.png; filename=\"z.png\"", "z.png"),
         (b"filename=a.png", "a.png"),
         (b'filename=""', "unnamed"),
-        ('filename="a\u202egnp\u2028\x7f\x85.exe"'.encode(), "agnp.exe"),  # on its line, in its direction
-        *((f'filename="{name}"'.encode(), name) for name in THAT_KEEP_THEIR_SHAPE),
     ],
 )
 def test_a_name_is_read_however_its_client_writes_it(received, head, name):
     assert received((b'form-data; name="image"; ' + head, b"data")).name == name
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "Screenshot 2026-12-18 at 9.41.00\u202fAM.png",
+        "写真\u3000一.png",
+        "👩\u200d👩\u200d👧.png",
+        "می\u200cخواهم.txt",
+        "🏴󠁧󠁢󠁥󠁮󠁧󠁿❤\ufe0f.png",
+    ],
+)
+def test_a_file_name_keeps_its_unicode_spaces_and_joiners(received, name):
+    assert received((f'form-data; name="image"; filename="{name}"'.encode(), b"data")).name == name
+
+
+def test_control_characters_are_removed_from_a_file_name(received):
+    head = 'form-data; name="image"; filename="a\u202egnp\u2028\x7f\x85.exe"'
+    assert received((head.encode(), b"data")).name == "agnp.exe"
 
 
 @pytest.mark.parametrize("kind", ["Multipart/Form-Data; Boundary=x", 'multipart/FORM-DATA;boundary="x"'])

@@ -12,6 +12,7 @@ from proof.schedules.worlds import BENT, CALLS, THREE_REPLICAS, WHOLE, Pairs, Qu
 from tests.conftest import ROOT
 
 QUORUMS = [one for one in BENT.values() if isinstance(one, Quorums)]
+PAIR_RULES = [name for name, world in BENT.items() if isinstance(world, Pairs)]
 ONE_WRITER = THREE_REPLICAS._replace(calls=(CALLS[0], *CALLS[2:]))
 
 
@@ -32,10 +33,18 @@ def test_states_that_count_as_alike_hide_no_shorter_way(monkeypatch):
         assert len(search(world).steps) == len(before.steps)
 
 
-def test_the_rules_of_a_pair_hold_and_each_is_needed():
+@pytest.mark.parametrize("name", PAIR_RULES)
+def test_a_pair_needs_each_of_its_rules(name):
+    assert 3 <= len(search(BENT[name]).steps) <= 4
+
+
+def test_some_rules_of_a_pair_are_checked():
+    """Pytest skips a test that has no cases, so an empty list would go unnoticed."""
+    assert PAIR_RULES
+
+
+def test_the_rules_of_a_pair_hold():
     assert search(WHOLE["the rules of a pair"]).steps == ()
-    bent = [search(one).steps for one in BENT.values() if isinstance(one, Pairs)]
-    assert {len(steps) for steps in bent} <= {3, 4}
 
 
 @pytest.mark.whole

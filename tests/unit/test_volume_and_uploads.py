@@ -85,9 +85,13 @@ def test_to_keep_a_manifest_is_to_have_its_bytes_until_it_is_discarded(disk, sha
     assert disk.load(JOB, KEPT) == MANIFEST.to_bytes()
     disk.discard(JOB, KEPT)
     assert not disk.kept()
+
+
+def test_a_manifest_without_its_upload_is_not_loaded(disk, shared):
+    shared.upload(JOB, SHA256).write_bytes(DATA)
     disk.save(JOB, MANIFEST.to_bytes())
     disk.blob(JOB, SHA256).unlink()
-    assert disk.load(JOB, KEPT) is None, "without its bytes it isn't there"
+    assert disk.load(JOB, KEPT) is None
 
 
 def test_discarding_a_manifest_leaves_the_bytes_of_another_one_with_the_same_id(disk):
@@ -103,11 +107,14 @@ def test_discarding_a_manifest_leaves_the_bytes_of_another_one_with_the_same_id(
     assert disk.load(JOB, KEPT) == MANIFEST.to_bytes()
 
 
-def test_a_damaged_shared_copy_is_put_right_from_our_own_if_that_is_whole(disk, shared):
-    own = received(disk)
+def test_a_damaged_shared_copy_is_repaired_from_the_local_copy(disk, shared):
+    received(disk)
     shared.upload(JOB, SHA256).write_bytes(DATA[:10])
     assert disk.whole(JOB, MANIFEST).read_bytes() == DATA
-    own.write_bytes(b"x" * len(DATA))
+
+
+def test_a_damaged_local_copy_does_not_replace_the_shared_copy(disk, shared):
+    received(disk).write_bytes(b"x" * len(DATA))
     shared.upload(JOB, SHA256).write_bytes(DATA[:10])
     with pytest.raises(Damaged):
         disk.whole(JOB, MANIFEST)

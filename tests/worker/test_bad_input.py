@@ -5,6 +5,7 @@ import socket
 import struct
 import zlib
 
+import numpy as np
 import pytest
 from PIL import Image
 
@@ -77,6 +78,23 @@ def test_each_mistake_has_its_status_and_one_plain_sentence(cluster):
         (sent(as_file(noise(20, 20)), job="../equalize"), 400, "equalize, wordcount"),
     ):
         refused(cluster.ask("/upload", "POST", **request), status, *words)
+
+
+@pytest.mark.whole
+@pytest.mark.parametrize("kind", ["TIFF", "PNG"])
+@pytest.mark.parametrize("shape", [(1, 1), (1, 300), (300, 1)])
+def test_the_smallest_pictures_are_processed(cluster, kind, shape):
+    picture = np.full(shape, 7, dtype=np.uint8)
+    result = cluster.result(cluster.stored(as_file(picture, kind)))
+    assert np.array_equal(Image.open(io.BytesIO(result)), picture), "one grey level has nothing to spread"
+
+
+@pytest.mark.whole
+def test_a_picture_with_a_transparent_palette_entry_is_processed(cluster):
+    upload = io.BytesIO()
+    Image.fromarray(noise(60, 60)).convert("P").save(upload, "PNG", transparency=3)
+    result = Image.open(io.BytesIO(cluster.result(cluster.stored(upload.getvalue()))))
+    assert result.size == (60, 60)
 
 
 WHOLE = pytest.mark.whole

@@ -6,6 +6,7 @@ import pytest
 
 from app.checker.durability import durable
 from app.checker.history import History
+from app.checker.verdict import Verdict
 from tests.unit.checker.making import read, write
 
 
@@ -17,55 +18,67 @@ def found(value, at, key="job-1", process="node-2"):
     return read(process, value, at, at + 1, key=key)
 
 
-STORED, REFUSED, SEEN = submitted("a", 0), submitted("a", 2, "refused"), found("a", 4)
-UNKNOWN = [submitted("a", 0, "unknown"), submitted("b", 0, "unknown")]
-# What was told and found; what comes of it; who is guilty, by number from 0; and what is said of it.
-STORIES = {
-    "all is there": (
-        [found(None, 0), submitted("a", 2), SEEN, submitted("b", 5, key="job-2"), found("b", 7, "job-2")],
-        "held", [],
-        "all that was acknowledged is stored, and nothing that was aborted (2 acknowledged transactions)"),
-    "nothing is there while it is being stored": ([STORED, found(None, 0.5), found("a", 2)], "held", [], ""),
-    "another payload under a used id is refused": (
-        [STORED, submitted("b", 2, "refused"), SEEN], "held", [], ""),
-    "what was acknowledged is gone": ([STORED, found(None, 2), SEEN], "violated", [0, 1],
-        'client-1 was told at 1.000 s that "job-1" is stored, yet node-2 found nothing there at 2.000 s'),
-    "nobody looks": ([STORED], "in doubt", [],
-        'client-1 was told at 1.000 s that "job-1" is stored, but nobody read it afterwards'),
-    "nobody looks after it was acknowledged": ([STORED, found("a", 0.5)], "in doubt", [], ""),
-    "nothing": ([], "in doubt", [], ""),
-    "what was aborted is there": ([found(None, 0), submitted("a", 1.01, "refused"), found("a", 4.5)],
-        "violated", [1, 2],
-        'client-1 was told at 2.010 s that "job-1" was aborted, yet node-2 read it at 4.500 s'),
-    "what was stored is told aborted afterwards": ([STORED, REFUSED, SEEN], "violated", [1, 2], ""),
-    "and a new attempt is no excuse": (
-        [STORED, REFUSED, submitted("a", 6), found("a", 8)], "violated", [1, 3], ""),
-    **{f"a new attempt, {outcome}, excuses what is found after it and nothing before": (
-        [submitted("a", 0, "refused"), found("a", 2), submitted("a", 4, outcome), found("a", 6)],
-        "violated", [0, 1], "") for outcome in ("ok", "unknown")},
-    **{f"a new attempt at {began} s, {outcome}, is found": (
-        [submitted("a", 0, "refused"), submitted("a", began, outcome), found("a", 6)], "held", [], "")
-       for outcome in ("ok", "unknown") for began in (0.5, 4)},
-    "what somebody else has submitted": ([submitted("a", 0, key="job-2"), found("a", 2, "job-2"), SEEN],
-        "violated", [2], ""),
-    "what nobody has submitted": ([write("c", "b", 0, 1, "unknown", "job-1"), SEEN], "violated", [1],
-        'node-2 read "a" at 4.000 s, which nobody had submitted as "job-1"'),
-    "what is submitted only later": ([found("a", 2), submitted("a", 4), found("a", 6)], "violated", [0], ""),
-    "one id is acknowledged with two values": ([STORED, submitted("b", 0.5)], "violated", [0, 1],
-        '"a" and "b" were both acknowledged as "job-1"'),
-    "one id is read with two values": ([*UNKNOWN, found("a", 2), found("b", 4)], "violated", [2, 3],
-        '"job-1" has two values: node-2 read "a"'),
-    "a request sent under two ids is stored twice": (
-        [STORED, submitted("a", 2, key="job-2"), SEEN, found("a", 6, "job-2")], "violated", [2, 3],
-        'stored twice: node-2 read "a" at 4.000 s as "job-1" and node-2 read "a" at 6.000 s as "job-2"'),
-}  # fmt: skip
+def verdict_on(*operations):
+    return durable(History.of(operations))
 
 
-@pytest.mark.parametrize(("operations", "outcome", "guilty", "said"), STORIES.values(), ids=STORIES)
-def test_the_verdict_where(operations, outcome, guilty, said):
-    verdict = durable(History.of(operations))
-    assert (verdict.outcome, sorted(map(operations.index, verdict.witness))) == (outcome, guilty)
-    assert verdict.sentence.startswith(said)
+def test_what_was_acknowledged_and_is_found_is_durable():
+    first, second = (
+        (submitted("a", 2), found("a", 4)),
+        (submitted("b", 5, key="job-2"), found("b", 7, "job-2")),
+    )
+    assert verdict_on(found(None, 0), *first, *second) == Verdict(
+        "held",
+        "all that was acknowledged is stored, and nothing that was aborted (2 acknowledged transactions)",
+    )
+
+
+def test_a_read_that_began_before_the_acknowledgement_may_find_nothing():
+    assert verdict_on(submitted("a", 0), found(None, 0.5), found("a", 2)).outcome == "held"
+
+
+def test_another_payload_under_a_used_id_is_refused_and_changes_nothing():
+    assert verdict_on(submitted("a", 0), submitted("b", 2, "refused"), found("a", 4)).outcome == "held"
+
+
+def test_an_acknowledged_job_that_is_gone_is_lost():
+    submission, gone = submitted("a", 0), found(None, 2)
+    verdict = verdict_on(submission, gone, found("a", 4))
+    assert verdict.witness == (submission, gone)
+    assert verdict.sentence == (
+        'client-1 was told at 1.000 s that "job-1" is stored, yet node-2 found nothing there at 2.000 s'
+    )
+
+
+def test_an_acknowledged_job_that_nobody_read_is_in_doubt():
+    sentence = 'client-1 was told at 1.000 s that "job-1" is stored, but nobody read it afterwards'
+    assert verdict_on(submitted("a", 0)) == Verdict("in doubt", sentence)
+    assert verdict_on(submitted("a", 0), found("a", 0.5)).outcome == "in doubt"
+    assert verdict_on().outcome == "in doubt"
+
+
+def test_reading_an_aborted_job_is_a_violation():
+    submission, stored = submitted("a", 1.01, "refused"), found("a", 4.5)
+    verdict = verdict_on(found(None, 0), submission, stored)
+    assert verdict.witness == (submission, stored)
+    assert (
+        verdict.sentence
+        == 'client-1 was told at 2.010 s that "job-1" was aborted, yet node-2 read it at 4.500 s'
+    )
+
+
+def test_aborting_a_stored_job_is_a_violation():
+    stored, refused, seen = submitted("a", 0), submitted("a", 2, "refused"), found("a", 4)
+    assert verdict_on(stored, refused, seen).witness == (refused, seen)
+    assert verdict_on(stored, refused, submitted("a", 6), found("a", 8)).outcome == "violated"
+
+
+@pytest.mark.parametrize("outcome", ["ok", "unknown"])
+def test_a_retry_explains_only_reads_that_follow_it(outcome):
+    refused, early, late = submitted("a", 0, "refused"), found("a", 2), found("a", 6)
+    assert verdict_on(refused, early, submitted("a", 4, outcome), late).witness == (refused, early)
+    for began in (0.5, 4):
+        assert verdict_on(refused, submitted("a", began, outcome), late).outcome == "held"
 
 
 def of_one_transaction(draw, lie=False):
@@ -88,5 +101,38 @@ def of_one_transaction(draw, lie=False):
 def test_a_lie_is_noticed_whatever_was_told_before_it_and_the_truth_is_believed():
     draw = random.Random(1)
     for _ in range(300):
-        assert durable(History.of(of_one_transaction(draw))).outcome == "held"
-        assert durable(History.of(of_one_transaction(draw, lie=True))).outcome == "violated"
+        assert verdict_on(*of_one_transaction(draw)).outcome == "held"
+        assert verdict_on(*of_one_transaction(draw, lie=True)).outcome == "violated"
+
+
+def test_reading_a_value_that_nobody_submitted_is_a_violation():
+    invented = found("a", 2)
+    sentence = 'node-2 read "a" at 2.000 s, which nobody had submitted as "job-1"'
+    assert verdict_on(submitted("a", 0, key="job-2"), found("a", 2, "job-2"), invented).outcome == "violated"
+    assert verdict_on(write("c", "b", 0, 1, "unknown", "job-1"), invented) == Verdict(
+        "violated", sentence, (invented,)
+    )
+    assert verdict_on(found("a", 2), submitted("a", 4), found("a", 6)).outcome == "violated"
+
+
+def test_one_id_is_not_acknowledged_with_two_values():
+    first, second = submitted("a", 0), submitted("b", 0.5)
+    verdict = verdict_on(first, second)
+    assert verdict.witness == (first, second)
+    assert verdict.sentence.startswith('"a" and "b" were both acknowledged as "job-1"')
+
+
+def test_one_id_is_not_read_with_two_values():
+    first, second = found("a", 2), found("b", 4)
+    verdict = verdict_on(submitted("a", 0, "unknown"), submitted("b", 0, "unknown"), first, second)
+    assert verdict.witness == (first, second)
+    assert verdict.sentence.startswith('"job-1" has two values: node-2 read "a"')
+
+
+def test_a_request_sent_under_two_ids_is_not_stored_twice():
+    first, second = found("a", 4), found("a", 6, "job-2")
+    verdict = verdict_on(submitted("a", 0), submitted("a", 2, key="job-2"), first, second)
+    assert verdict.witness == (first, second)
+    assert verdict.sentence == (
+        'stored twice: node-2 read "a" at 4.000 s as "job-1" and node-2 read "a" at 6.000 s as "job-2"'
+    )

@@ -117,6 +117,10 @@ def test_of_what_is_linearizable_key_by_key_no_order_is_looked_for(monkeypatch):
         assert found["sequential"] == Finding("held", 6, "a single order explains every read (6 operations)")
 
 
+def test_keys_are_judged_together_only_if_asked():
+    assert judge_all(figure(ONLY_A_SEARCH_REFUTES_IT))["sequential"].verdict == "held"
+
+
 def test_what_must_come_before_what_refutes_without_a_single_step_of_a_search():
     both_read_nothing = """
         P1: Wx(1)  Ry(-)

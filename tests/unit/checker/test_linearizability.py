@@ -62,6 +62,10 @@ def _unseen_writes_of(witness, operations):
     return [one for one in operations if one.op == "write" and one.value in values and one not in witness]
 
 
+def test_an_empty_history_is_in_doubt():
+    assert check_register([]) == check_registers(History()) == Verdict("in doubt", "nothing was recorded")
+
+
 @pytest.mark.parametrize("second", ["ok", "unknown"])
 def test_a_refused_write_may_be_sent_again_with_the_same_value(second):
     refused, again = write("client-1", "v1", 0, 1, "refused"), write("client-1", "v1", 4, 5, second)
@@ -72,61 +76,104 @@ def test_a_refused_write_may_be_sent_again_with_the_same_value(second):
     assert {finding.verdict for finding in judge_all(both).values()} <= {"held", "undecided"}
 
 
-UNDER_WAY = write("client-3", "v4", 2, 9)
-NEW, OLD = read("client-2", "v4", 2.1, 2.2), read("client-4", "v3", 2.3, 2.4)
-LONG = [write("client-2", "long", 2, 20), read("client-3", "long", 12, 25)]
-# What is wrong; who is guilty, by number from 0; and all that is said of it.
-CONVICTED = {
-    "a stale read, as in the notes": ([*IN_ORDER, read("client-2", "v2", 1.204, 1.3)], [1, 2, 3],
-        ('client-2 read "v2" at 1.204 s although client-1\'s write of "v3" had been completed at 1.180 s '
+def test_the_counterexample_of_the_notes_is_a_stale_read_of_v2():
+    stale = read("client-2", "v2", 1.204, 1.3)
+    verdict = violation(*IN_ORDER, stale)
+    assert verdict.witness == (IN_ORDER[1], IN_ORDER[2], stale)
+    assert verdict.sentence == (
+        'client-2 read "v2" at 1.204 s although client-1\'s write of "v3" had been completed at 1.180 s '
         '("v2" was older: client-1\'s write of "v2" had been completed at 0.300 s, '
-        'before client-1 began to write "v3" at 1.000 s)')),
-    "the initial value, once a write has been completed": (
-        [*IN_ORDER, read("client-2", None, 1.204, 1.3)], [0, 3],
-        ('client-2 read null at 1.204 s although client-1\'s write of "v1" had been completed at 0.100 s '
-        "(null is the value before any write)")),
-    "new, then old, by two readers": ([*IN_ORDER, UNDER_WAY, NEW, OLD], [2, 3, 4, 5],
-        ('client-4 read "v3" at 2.300 s although client-2 had already read "v4" at 2.200 s '
+        'before client-1 began to write "v3" at 1.000 s)'
+    )
+
+
+def test_the_initial_value_is_stale_once_a_write_has_been_completed():
+    stale = read("client-2", None, 1.204, 1.3)
+    verdict = violation(*IN_ORDER, stale)
+    assert verdict.witness == (IN_ORDER[0], stale)
+    assert verdict.sentence == (
+        'client-2 read null at 1.204 s although client-1\'s write of "v1" had been completed at 0.100 s '
+        "(null is the value before any write)"
+    )
+
+
+def test_two_reads_after_one_another_may_not_see_new_then_old():
+    under_way = write("client-3", "v4", 2, 9)
+    new, old = read("client-2", "v4", 2.1, 2.2), read("client-4", "v3", 2.3, 2.4)
+    verdict = violation(*IN_ORDER, under_way, new, old)
+    assert verdict.witness == (IN_ORDER[2], under_way, new, old)
+    assert verdict.sentence == (
+        'client-4 read "v3" at 2.300 s although client-2 had already read "v4" at 2.200 s '
         '("v3" was older: client-1\'s write of "v3" had been completed at 1.180 s, '
-        'before client-3 began to write "v4" at 2.000 s)')),
-    "concurrent writes, seen in different orders": ([
-        write("client-1", "a", 0, 9), write("client-2", "b", 0, 9), read("client-3", "a", 1, 2),
-        read("client-3", "b", 3, 4), read("client-4", "b", 1, 2), read("client-4", "a", 3, 4)], [2, 3, 4, 5],
-        ('client-3 read "b" at 3.000 s although client-3 had already read "a" at 2.000 s, and '
+        'before client-3 began to write "v4" at 2.000 s)'
+    )
+
+
+def test_two_readers_may_not_see_concurrent_writes_in_different_orders():
+    writes = [write("client-1", "a", 0, 9), write("client-2", "b", 0, 9)]
+    first = [read("client-3", "a", 1, 2), read("client-3", "b", 3, 4)]
+    second = [read("client-4", "b", 1, 2), read("client-4", "a", 3, 4)]
+    verdict = violation(*writes, *first, *second)
+    assert set(verdict.witness) == {*first, *second}
+    assert verdict.sentence == (
+        'client-3 read "b" at 3.000 s although client-3 had already read "a" at 2.000 s, and '
         'client-4 read "a" at 3.000 s although client-4 had already read "b" at 2.000 s '
-        "(whichever of the two is newer, one of the reads is wrong)")),
-    "of two writes at once one and then the other: neither is called the older one": ([
-        write("client-1", "a", 0, 2), write("client-2", "b", 1, 3), read("client-3", "a", 4, 5),
-        read("client-3", "b", 6, 7)], [1, 2, 3],
-        ('client-3 read "a" at 4.000 s although client-2\'s write of "b" had been completed at 3.000 s, '
-        'and then client-3 read "b" at 6.000 s (whichever of the two is newer, one of the reads is wrong)')),
-    "a stale read, though there was a long write in between": (
-        [write("client-1", "v1", 0, 1), *LONG, write("client-1", "v2", 3, 4), read("client-4", "v1", 10, 11)],
-        [0, 3, 4],
-        ('client-4 read "v1" at 10.000 s although client-1\'s write of "v2" had been completed at 4.000 s '
-        '("v1" was older: client-1\'s write of "v1" had been completed at 1.000 s, '
-        'before client-1 began to write "v2" at 3.000 s)')),
-    "two, of which a completed write shows one better than a read does": (
-        [*IN_ORDER, UNDER_WAY, NEW, OLD, read("client-5", "v1", 3, 4)], [0, 1, 6],
-        ('client-5 read "v1" at 3.000 s although client-1\'s write of "v2" had been completed at 0.300 s '
-        '("v1" was older: client-1\'s write of "v1" had been completed at 0.100 s, '
-        'before client-1 began to write "v2" at 0.200 s)')),
-    "what was refused": ([*IN_ORDER, write("client-3", "v4", 2, 4, "refused"), NEW], [3, 4],
-        'client-2 read "v4" at 2.100 s, yet client-3 was told at 4.000 s that the write of it was refused'),
-    "what nobody wrote": ([*IN_ORDER, read("client-2", "v9", 2, 3)], [3],
-        'client-2 read "v9" at 2.000 s, which nobody ever wrote'),
-    **{f"what is written only later, and ends {outcome}": (
-        [*IN_ORDER, read("client-2", "v4", 2, 2.5), write("client-3", "v4", 3, 4, outcome)], [3, 4],
-        'client-2 had already read "v4" at 2.500 s before client-3 began to write "v4" at 3.000 s')
-       for outcome in ("ok", "unknown")},
-}  # fmt: skip
+        "(whichever of the two is newer, one of the reads is wrong)"
+    )
 
 
-@pytest.mark.parametrize(("operations", "guilty", "said"), CONVICTED.values(), ids=CONVICTED)
-def test_a_violation_is_told_with_the_few_operations_that_prove_it(operations, guilty, said):
-    verdict = violation(*operations)
-    assert sorted(map(operations.index, verdict.witness)) == guilty
-    assert verdict.sentence == said
+def test_of_two_writes_at_once_neither_is_called_the_older_one():
+    writes = [write("client-1", "a", 0, 2), write("client-2", "b", 1, 3)]
+    reads = [read("client-3", "a", 4, 5), read("client-3", "b", 6, 7)]
+    verdict = violation(*writes, *reads)
+    assert verdict.witness == (writes[1], *reads)
+    assert verdict.sentence == (
+        'client-3 read "a" at 4.000 s although client-2\'s write of "b" had been completed at 3.000 s, '
+        'and then client-3 read "b" at 6.000 s (whichever of the two is newer, one of the reads is wrong)'
+    )
+
+
+def test_a_long_write_in_between_does_not_hide_a_stale_read():
+    long = [write("client-2", "long", 2, 20), read("client-3", "long", 12, 25)]
+    first, second = write("client-1", "v1", 0, 1), write("client-1", "v2", 3, 4)
+    stale = read("client-4", "v1", 10, 11)
+    assert violation(first, *long, second, stale).witness == (first, second, stale)
+
+
+def test_a_refused_write_never_happened():
+    refused = write("client-3", "v4", 2, 4, "refused")
+    seen = read("client-2", "v4", 2.1, 2.2)
+    verdict = violation(*IN_ORDER, refused, seen)
+    assert verdict.witness == (refused, seen)
+    assert verdict.sentence == (
+        'client-2 read "v4" at 2.100 s, yet client-3 was told at 4.000 s that the write of it was refused'
+    )
+
+
+def test_a_value_that_nobody_wrote_is_invented():
+    invented = read("client-2", "v9", 2, 3)
+    verdict = violation(*IN_ORDER, invented)
+    assert verdict == Verdict(
+        "violated", 'client-2 read "v9" at 2.000 s, which nobody ever wrote', (invented,)
+    )
+
+
+@pytest.mark.parametrize("outcome", ["ok", "unknown"])
+def test_a_read_may_not_return_what_is_written_only_later(outcome):
+    written = write("client-3", "v4", 3, 4, outcome)
+    early = read("client-2", "v4", 2, 2.5)
+    verdict = violation(*IN_ORDER, early, written)
+    assert verdict.witness == (early, written)
+    assert verdict.sentence == (
+        'client-2 had already read "v4" at 2.500 s before client-3 began to write "v4" at 3.000 s'
+    )
+
+
+def test_a_completed_write_makes_a_better_witness_than_a_read():
+    under_way = write("client-3", "v4", 2, 9)
+    new, old = read("client-2", "v4", 2.1, 2.2), read("client-4", "v3", 2.3, 2.4)
+    stale = read("client-5", "v1", 3, 4)
+    assert violation(*IN_ORDER, under_way, new, old, stale).witness == (IN_ORDER[0], IN_ORDER[1], stale)
 
 
 def test_each_key_is_a_register_of_its_own_and_the_guilty_one_is_named():

@@ -213,6 +213,11 @@ SEVERAL_KEYS = {
 
 # Where nobody can tell yet: the guilty, if there are any, and why.
 UNDECIDED = {
+    "the order of a client's writes, which nobody recorded": ("""
+        P1: W(a)  W(b)
+        P2:             R(b)  R(a)
+        P3:                         R(a)
+        """, "monotonic writes", (), "the order of a process's writes was not recorded"),
     "a reply to nothing": ("""
         P1: R(-)  W(a)1
         """, "writes follow reads", (), "the order of a write and of what its process had read"),

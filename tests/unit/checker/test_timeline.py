@@ -6,6 +6,7 @@ import re
 from dataclasses import replace
 
 import pytest
+from hypothesis import given, strategies as st
 
 from app.checker.history import FaultEvent, History, HistoryError, Operation
 from app.checker.linearizability import check_registers
@@ -148,7 +149,7 @@ HOSTILE = [
     "<!--<script>",
     "\u2028\u202egnirts\u0000",
     "\ud800",
-    "${alert(1)} $title & more",
+    "${alert(1)} $title",
 ]
 
 
@@ -162,12 +163,18 @@ def test_what_stands_in_a_history_stays_text(text):
     plain = page("x", [Chapter("x", History.of([write("c", "v", 0, 1)]), HELD)])
     assert made.count("<script") == plain.count("<script")
     assert made.count("<") == plain.count("<")
-    data = made.partition('id="history">')[2].partition("</script>")[0]
-    assert data.isascii()
-    assert not set("<>&") & set(data)
     chapter = book_of(made)["chapters"][0]
     assert chapter["operations"][0]["value"] == visible(json.dumps(text, ensure_ascii=False))
     assert chapter["keys"][0]["name"] == visible(text)
+
+
+@given(st.text(st.characters(codec=None), max_size=60))
+def test_no_text_of_a_history_reaches_html_as_anything_but_ascii_data(text):
+    made = page("x", [Chapter("x", History.of([Operation("c", "write", text, text, 0, 1, "ok")]), HELD)])
+    data = made.partition('id="history">')[2].partition("</script>")[0]
+    assert data.isascii()
+    assert not set("<>&") & set(data)
+    assert book_of(made)["chapters"][0]["keys"][0]["name"] == visible(text)
 
 
 def test_what_a_screen_would_hide_is_shown():

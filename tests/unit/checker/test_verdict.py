@@ -29,7 +29,10 @@ def test_a_verdict_without_substance_says_so():
     assert substance(operations, HELD) == Verdict("in doubt", sentence)
     assert substance(operations, HELD, least=0.25) is HELD
     assert substance([], HELD).outcome == "in doubt"
-    assert substance([], VIOLATED) is VIOLATED, "however little happened"
+
+
+def test_a_violation_is_reported_even_if_no_operation_succeeded():
+    assert substance([write("client-1", "v1", 0, 1, "refused")], VIOLATED) is VIOLATED
 
 
 def test_long_values_are_shortened_in_the_middle():

@@ -165,10 +165,15 @@ def shown(kind, content):
 
 
 class Ending(NamedTuple):
-    """What the job has made of a file."""
+    """What the job has made of a file.
 
-    said: str  # "exact", "refused", "called damaged" or "wrong"
-    becomes: str = ""  # the output's kind, if there is one
+    Attributes:
+        said: "exact", "refused", "called damaged" or "wrong".
+        becomes: the output's kind, if there is one.
+    """
+
+    said: str
+    becomes: str = ""
 
 
 def ending(kind, content, folder):

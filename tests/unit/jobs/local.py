@@ -18,7 +18,10 @@ class Run:
 
 
 def run(job, source, folder, chunk_size=16):
-    """Check, split, map, reduce, map again, finish, all in this folder. Raises what the job raises.
+    """Check, split, map, reduce, map again, finish. Raises what the job raises.
+
+    Args:
+        folder: made if missing; the array and the output stand there.
 
     Pieces that don't fit the file are an AssertionError.
     """

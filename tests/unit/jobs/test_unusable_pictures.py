@@ -130,7 +130,9 @@ def test_more_than_one_frame_is_refused(tmp_path, kind, frames, many):
 
 @pytest.mark.parametrize("name", FILES)
 def test_to_check_a_picture_nothing_is_decoded(tmp_path, monkeypatch, name):
-    decode = Mock(side_effect=AssertionError("decoded"))
+    def decode(*_):
+        raise AssertionError("decoded")
+
     monkeypatch.setattr(ImageFile.ImageFile, "load", decode)
     monkeypatch.setattr(TiffImagePlugin.TiffImageFile, "load", decode)
     assert JOB.check(put(FILES[name], tmp_path)) == equalize._EXTENSIONS.get(name.split(",")[0], ".jpg")
@@ -221,15 +223,17 @@ def test_a_truncated_picture_is_refused(tmp_path, name, kept):
     assert not answer.unknown_format
 
 
-@pytest.mark.parametrize(
-    ("kind", "pixels", "at"), [("PNG", b"IDAT", 200), ("PNG, RGBA", b"IDAT", 200), ("HEIC", b"mdat", 4)]
-)
-def test_a_bit_of_its_pixels_that_has_changed_is_found(tmp_path, kind, pixels, at):
+@pytest.mark.parametrize("kind", ["PNG", "PNG, RGBA"])
+def test_a_damaged_png_is_found_by_its_checksums(tmp_path, kind):
     content = bytearray(FILES[kind])
-    content[content.index(pixels) + at] ^= 1
+    content[content.index(b"IDAT") + 200] ^= 1
     path = put(bytes(content), tmp_path)
-    answer = refusal(lambda: run(JOB, path, tmp_path))
-    assert str(answer) == f"the {kind.split(',')[0]} is truncated or damaged"
+    assert str(refusal(lambda: run(JOB, path, tmp_path))) == "the PNG is truncated or damaged"
+
+
+def test_a_heic_with_damaged_pixels_is_reported_as_damaged(tmp_path):
+    path = put(FILES["HEIC"].replace(b"mdat\0", b"mdat\1"), tmp_path)
+    assert str(refusal(lambda: run(JOB, path, tmp_path))) == "the HEIC is truncated or damaged"
 
 
 @pytest.mark.parametrize("behind", [False, True])

@@ -14,18 +14,31 @@ def test_the_same_seed_gives_the_same_deeds_and_another_one_others():
     assert len({tuple(deeds(seed)) for seed in SEEDS}) == len(SEEDS)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-def test_deeds_come_in_order_and_harm_no_more_than_the_protocols_survive(seed):
-    schedule = deeds(seed)
+@pytest.fixture(params=SEEDS)
+def schedule(request):
+    return deeds(request.param)
+
+
+def test_faults_are_in_order_and_follow_the_fault_free_phase(schedule):
     moments = [deed.at_s for deed in schedule]
     assert moments == sorted(moments)
     assert STORM_AT_S < moments[0] < moments[-1] < end_of(schedule)
+
+
+def test_at_most_two_replicas_and_one_server_are_down_at_once(schedule):
     for now in schedule:
         lasting = [deed for deed in schedule if deed.at_s <= now.at_s < deed.at_s + deed.for_s]
-        down = {replica for deed in lasting if deed.verb in ("cut", "crash") for replica in deed.whom}
-        assert len(down) <= 2
+        assert (
+            len({replica for deed in lasting if deed.verb in ("cut", "crash") for replica in deed.whom}) <= 2
+        )
         assert sum(deed.verb.startswith(("partition", "kill")) for deed in lasting) <= 1
+
+
+def test_a_writer_is_left_with_one_replica_and_with_two(schedule):
     kept = [deed.whom for deed in schedule if deed.verb == "maim"]
     assert sorted(map(len, kept)) == [1, 1, 2, 2]
     assert all(1 <= replica <= REPLICAS for whom in kept for replica in whom)
+
+
+def test_a_follower_is_healed_before_it_notices_that_it_is_alone(schedule):
     assert all(deed.for_s < NOTICED_S for deed in schedule if deed.verb == "partition follower")

@@ -29,16 +29,24 @@ def row_of(text, label):
     return next(line for line in text.splitlines() if line.strip().startswith(label))
 
 
-def test_held_is_said_of_what_was_seen_and_starred_where_theory_forbids_otherwise():
+def test_a_held_cell_has_a_star_only_if_theory_guarantees_it():
     text = table.as_text([measured(named("quorum"), FRESH), measured(named("notes-quorum"), FRESH)], 1)
     promised, not_promised = (line for line in text.splitlines() if line.startswith("  faults"))
     assert "held 2*" in promised
-    assert "not asked" in promised  # nobody read a key twice
     assert "held 2" in not_promised
     assert "*" not in not_promised
     assert "theory forbids that it be broken" in text
+
+
+def test_nothing_that_was_not_seen_is_called_impossible():
+    text = table.as_text([measured(mechanism, FRESH) for mechanism in MECHANISMS], 1).lower()
+    assert not {"impossible", "never"} & {*text.split()}
     assert "seen no more than that" in text
-    assert not {"impossible", "never"} & {*text.lower().split()}
+
+
+def test_a_model_that_no_operation_exercised_is_not_reported_as_held():
+    text = table.as_text([measured(named("quorum"), FRESH)], 1)
+    assert "not asked" in row_of(text, "faults, 2 operations")  # nobody read a key twice
     assert table.verdict([measured(named("quorum"), FRESH)]).sentence.endswith("promised cells not asked)")
 
 
@@ -92,13 +100,18 @@ def test_json_has_every_cell_with_verdict_operations_and_witness():
 
 
 def test_the_pages_have_the_table_and_a_timeline_behind_each_witness(tmp_path):
-    small = measured(named("small-quorums"), STALE)
-    index = table.write(tmp_path / "pages", [small], 1).read_text("utf-8")
+    index = table.write(tmp_path / "pages", [measured(named("follower"), STALE)], 1).read_text("utf-8")
     assert '<a href="1.html"' in index
-    assert "R+W &lt;= N" in index  # what a mechanism is called is text and not HTML
+    assert "R+W" not in index  # only the rows that were measured
+    timeline = (tmp_path / "pages" / "1.html").read_text(encoding="utf-8")
+    assert "a plain read from a follower, faults" in timeline
+
+
+def test_the_name_of_a_mechanism_is_escaped_in_html(tmp_path):
+    small = measured(named("small-quorums"), STALE)
+    index = table.write(tmp_path, [small], 1).read_text(encoding="utf-8")
+    assert "R+W &lt;= N" in index
     assert "R+W <= N" not in index
-    assert "DataWatch" not in index  # only the rows that were measured
-    assert "R+W &lt;= N, faults" in (tmp_path / "pages" / "1.html").read_text(encoding="utf-8")
 
 
 def test_only_what_checks_everything_promises_everything():

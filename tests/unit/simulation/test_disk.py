@@ -79,23 +79,30 @@ def test_a_rename_is_on_the_disk_only_when_its_folder_is_synced():
     assert left == {("a", b"whole"), ("b", b"whole")}
 
 
-def test_a_process_that_has_ended_does_nothing_more_and_without_a_power_cut_loses_nothing():
+def test_without_a_power_cut_a_process_that_died_loses_nothing_that_it_wrote():
     disk, files = machine()
     folder_on(files)
     written(files, "a", b"text", synced=False)
     files.end()
+    assert disk.seen(FOLDER) == {"a": b"text"}
+    assert disk.certain(FOLDER) == {}
+
+
+def test_a_process_that_has_ended_does_nothing_more():
+    disk, files = machine()
+    folder_on(files)
+    files.end()
     for act in (files.unlink, files.listdir, files.mkdir):
         with pytest.raises(GreenletExit):
             act(FOLDER / "x")
-    assert disk.seen(FOLDER) == {"a": b"text"}
-    assert disk.certain(FOLDER) == {}
+    assert disk.seen(FOLDER) == {}
 
 
 # --- app's own Disk on it -----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("payload", [b"", b"text", bytes(3000)], ids=["nothing", "text", "zeros"])
-def test_a_saved_copy_survives_every_power_cut_and_a_discarded_one_none(payload):
+def test_a_saved_copy_survives_every_power_cut_byte_for_byte(payload):
     for seed in SEEDS:
         disk, files = machine(seed)
         assert Disk(FOLDER, files=files).save("job", payload) is True
@@ -106,11 +113,6 @@ def test_a_saved_copy_survives_every_power_cut_and_a_discarded_one_none(payload)
         assert again.load("job", sha256(payload)) == payload
         assert again.may_hold("job")
         assert again.save("job", payload) is False
-        again.discard("job", sha256(payload))
-        disk.lose_power()
-        assert disk.seen(FOLDER) == {}
-        disk.replace()
-        assert disk.had == {f"job.{sha256(payload)}": payload}
 
 
 def _save_and_discard(copies):
@@ -199,6 +201,24 @@ def test_a_failing_disk_leaves_no_copy_of_what_it_refused_and_takes_none_that_it
         disk.lose_power()
         assert {name for name in disk.seen(FOLDER) if name.startswith("job.")} <= had.keys() | disk.unsure
     assert refused == {0, 1}
+
+
+def test_a_discarded_copy_is_gone_also_after_a_power_cut():
+    for seed in SEEDS:
+        disk, files = machine(seed)
+        copies = Disk(FOLDER, files=files)
+        copies.save("job", b"payload")
+        copies.discard("job", sha256(b"payload"))
+        disk.lose_power()
+        assert disk.seen(FOLDER) == {}
+
+
+def test_a_replaced_disk_is_empty_and_remembers_only_what_was_once_on_it():
+    disk, files = machine()
+    Disk(FOLDER, files=files).save("job", b"payload")
+    disk.replace()
+    assert disk.seen(FOLDER) == disk.certain(FOLDER) == {}
+    assert disk.had == {f"job.{sha256(b'payload')}": b"payload"}
 
 
 def test_a_copy_that_was_there_is_synced_before_anybody_relies_on_it(monkeypatch):
