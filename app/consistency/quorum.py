@@ -215,6 +215,8 @@ class Register:
         If the version is ``new``, raise TooFewReplicas where provably no replica stored it.
         """
         have = holders({index: reading.held for index, reading in readings.items()}, offered.version)
+        if len(have) >= self._quorum.w:
+            return  # a write-back that was not needed; the other replicas may all be down
         # For speed only: those whose version is known have only to store, and come first.
         others = set(range(1, self._quorum.n + 1)) - have
         order = sorted(others, key=lambda index: (index not in readings, index))

@@ -255,6 +255,11 @@ def test_a_write_back_counts_those_that_already_hold_the_value_and_only_those():
     assert [script.held[index] for index in (1, 2, 3)] == [V2, V2, V2]
 
 
+def test_a_needless_write_back_succeeds_when_only_w_replicas_are_up(monkeypatch):
+    monkeypatch.setattr("app.consistency.quorum.needs_write_back", lambda answers, quorum: True)
+    assert register_over(Scripted(five(), dead={4, 5})).read() == V1
+
+
 def test_a_read_that_can_not_write_back_what_it_saw_does_not_return_it():
     script = Scripted({**five(), 1: V2}, [lambda index: Offline("no live host")])
     with pytest.raises(InDoubt) as doubt:
