@@ -9,7 +9,10 @@ from proof.mutants import ARCHIVE, TOP
 
 # These targets need the tests, the mutants or the project's own README.
 _DEAD_TARGETS = "test-cluster|test-all|test|quick|power|mutants|lint-js|lint|wheels|lock"
-_LINK = re.compile(r"\[([^]\[]+)\]\(([^)#\s:]+)(#[^)\s]*)?\)")
+_LINK = re.compile(r"\[([^]\[]+)\]\(([^)#\s:]*)(#[^)\s]*)?\)")
+# A command or a file that a handout does not have.
+_MISSING = re.compile(rf"\bmake (?:{_DEAD_TARGETS})\b|\btests/|break-it-yourself\.md")
+_SECTIONS_LEFT_OUT = ("Prove it on your cluster", "What this was tested on")
 _README = """\
 # Homework: {names}
 
@@ -44,14 +47,17 @@ def write(folder: Path, stubs: Mapping[str, str]) -> None:
     (folder / "Makefile").write_text(makefile, encoding="utf-8", newline="\n")
     guide = folder / "docs" / "homework.md"
     guide.write_text(_guide(guide.read_text(encoding="utf-8"), stubs), encoding="utf-8")
+    for page in (folder / "docs").rglob("*.md"):
+        page.write_text(_without_missing_parts(page.read_text(encoding="utf-8")), encoding="utf-8")
     for page in folder.rglob("*.md"):
-        text = _LINK.sub(partial(_live_link, page.parent), page.read_text(encoding="utf-8"))
+        text = _LINK.sub(partial(_live_link, page), page.read_text(encoding="utf-8"))
         page.write_text(text, encoding="utf-8")
 
 
 def _makefile(text: str) -> str:
     """Remove the rules of the dead targets with their comments, and their names from lists of targets."""
     text = re.sub(rf"^(?:#.*\n)*(?:{_DEAD_TARGETS}):.*\n(?:\t.*\n)*\n?", "", text, flags=re.M)
+    text = re.sub(r"^(?:#.*\n)*TESTS =(?:.*\\\n)*.*\n\n?", "", text, flags=re.M)
     word = re.compile(rf" (?:{_DEAD_TARGETS})(?=[ :]|$)")
     text = re.sub(r"^(?:COMMANDS =.*|[a-z][a-z -]*:)", lambda line: word.sub("", line[0]), text, flags=re.M)
     return re.sub(r"^(homework:.*##).*", r"\1 grade your solution (see README.md)", text, flags=re.M)
@@ -60,7 +66,7 @@ def _makefile(text: str) -> str:
 def _guide(text: str, stubs: Mapping[str, str]) -> str:
     """Remove the instructor's section and the other assignments from docs/homework.md."""
     for heading in ["For instructors", *([] if "register" in stubs else ["A protocol of your own"])]:
-        text = re.sub(rf"^## {heading}\n.*?(?=^## |\Z)", "", text, flags=re.M | re.S)
+        text = _without_section(text, heading)
     row = re.compile(r"^\| \[(\w+)\]\(\.\./homework/.*\n", re.M)
     listed = row.findall(text)
     own = "".join(
@@ -72,6 +78,35 @@ def _guide(text: str, stubs: Mapping[str, str]) -> str:
     return re.sub(r"(OPTIONS=|-m homework )quorum\b", lambda command: command[1] + next(iter(stubs)), text)
 
 
-def _live_link(directory: Path, link: re.Match[str]) -> str:
-    """Keep only the words of a link whose target is not in the handout."""
-    return link[0] if (directory / link[2]).exists() else link[1]
+def _without_section(text: str, heading: str) -> str:
+    return re.sub(rf"^## {heading}\n.*?(?=^## |\Z)", "", text, flags=re.M | re.S)
+
+
+def _without_missing_parts(text: str) -> str:
+    """Remove the sections, sentences, table rows and command lines that need something that is missing."""
+    for heading in _SECTIONS_LEFT_OUT:
+        text = _without_section(text, heading)
+    blocks = []
+    for block in text.removesuffix("\n").split("\n\n"):
+        is_prose = not block.startswith("|") and "```" not in block
+        # Each part keeps the white space before it, so that a list item stays on its own line.
+        boundary = r"(?<=\.)(?=\s)" if is_prose else r"(?=\n)"
+        parts = [part for part in re.split(boundary, block) if not _MISSING.search(part)]
+        kept = "".join(parts)
+        if kept == block:
+            blocks.append(block)
+        elif kept.strip():
+            blocks.append(kept.strip())
+    return "\n\n".join(blocks) + "\n"
+
+
+def _live_link(page: Path, link: re.Match[str]) -> str:
+    """Keep only the words of a link whose file or heading is not in the handout."""
+    target = page.parent / link[2] if link[2] else page
+    if not target.exists():
+        return link[1]
+    if not link[3] or target.suffix != ".md":
+        return link[0]
+    headings = re.findall(r"^#+ (.*)", target.read_text(encoding="utf-8"), re.M)
+    anchors = {"#" + re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return link[0] if link[3] in anchors else link[1]

@@ -89,6 +89,20 @@ def test_a_course_module_in_the_current_directory_is_handed_out(tmp_path):
     assert "successor is not written yet" in python("-m", "homework", cwd=tmp_path / "handout").stdout
 
 
+def test_every_make_command_in_a_handouts_docs_is_a_target(handout):
+    targets = re.search(r"^COMMANDS = (.*)", (handout / "Makefile").read_text("utf-8"), re.M)[1].split()
+    texts = "\n".join(page.read_text("utf-8") for page in handout.rglob("*.md"))
+    commands = re.findall(r"`make ([a-z-]+)", texts)
+    for listing in re.findall(r"```sh\n(.*?)```", texts, re.S):
+        commands += re.findall(r"^make ([a-z-]+)", listing, re.M)
+    assert "homework" in commands
+    assert set(commands) <= set(targets)
+
+
+def test_a_handouts_docs_do_not_link_to_a_removed_heading(handout):
+    assert "README.md#" not in (handout / "docs" / "kubernetes.md").read_text("utf-8")
+
+
 def test_no_link_of_a_handout_leads_nowhere(handout):
     for page in handout.rglob("*.md"):
         for link in re.findall(r"\]\(([^)#\s:]+)[)#]", page.read_text("utf-8")):
