@@ -219,6 +219,7 @@ def _layout(sheet: Sheet, identifiers: Collection[str], choices: Choices) -> tup
     if moodle := _moodle_layout(sheet, rows, identifiers):
         return Platform.MOODLE, *moodle
     if not hits:
+        _refuse_reordered_worksheet(sheet, rows, identifiers)
         raise PlanError("none of these students is in it: export the gradebook of this course and assignment")
     column, found = max(hits.items(), key=lambda item: len(item[1]))
     above = [row for row in rows if row < found[0]]
@@ -226,6 +227,19 @@ def _layout(sheet: Sheet, identifiers: Collection[str], choices: Choices) -> tup
     if not above:
         raise PlanError("it has no row of headings: export it again")
     return Platform.OTHER, (named or above)[0], column
+
+
+def _refuse_reordered_worksheet(sheet: Sheet, rows: Sequence[int], identifiers: Collection[str]) -> None:
+    """Raise PlanError if the students' Moodle identifiers are in the sheet, but not in its first column."""
+    for row in rows:
+        for column, value in enumerate(sheet.values(row)):
+            number = _student_id(value, Platform.MOODLE)
+            if column and number and number in identifiers:
+                raise PlanError(
+                    f"it looks like a Moodle worksheet with reordered columns ({_quoted([printable(value)])} "
+                    f"is in column {column + 1}), and translated columns are recognised by their order: "
+                    "export it again and keep the order"
+                )
 
 
 def _moodle_layout(sheet: Sheet, rows: Sequence[int], identifiers: Collection[str]) -> tuple[int, int] | None:

@@ -123,3 +123,9 @@ def test_existing_grades_are_replaced_on_request(fill):
 def test_the_plan_refuses_an_ambiguous_gradebook(fill, files, sheet, choices, remedy):
     with pytest.raises(PlanError, match=remedy):
         fill(files, sheet, **choices)
+
+
+def test_a_translated_worksheet_with_reordered_columns_is_refused_for_that_cause(fill):
+    sheet = "Vollständiger Name,Bestwertung,ID,Bewertung\nStudent Øne,20.00,Teilnehmer/in11,\n"
+    with pytest.raises(PlanError, match="reordered columns"):
+        fill(FROM_MOODLE, sheet)
