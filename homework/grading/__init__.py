@@ -4,6 +4,7 @@ grader             runs the three steps in order
 pencil             runs the test cases, in a process of their own, because a submission may never end
 answer_trial       runs the simulation and the demo on a copy of the project that contains the submission
 reference          detects calls to the reference solution
+failing_call       finds the call in which a submission raised an exception
 rubric, result     turn the outcomes into points, and define the result and its JSON form
 console            prints the result for the student
 

@@ -17,6 +17,7 @@ from typing import TextIO
 
 from app.system import IS_POSIX
 from homework.grading import Assignment, Mistake
+from homework.grading.failing_call import CallRecorder
 from homework.grading.reference import reference_calls
 from homework.grading.result import FunctionResult, FunctionStatus
 
@@ -62,9 +63,10 @@ def check_functions(name: str, file: Path) -> Iterator[FunctionResult]:
 
 def _check(assignment: Assignment, cases: Cases, file: Path) -> tuple[FunctionStatus, str]:
     called: list[str] = []
+    calls = CallRecorder(file)
     try:
         submission = loaded(file)
-        with reference_calls(assignment, submission) as called:
+        with reference_calls(assignment, submission) as called, calls.recording():
             outcome = _worst(cases(submission))
     except SyntaxError as error:
         if error.lineno is None:  # UTF-16, as PowerShell's ">" writes it
@@ -74,7 +76,11 @@ def _check(assignment: Assignment, cases: Cases, file: Path) -> tuple[FunctionSt
         outcome = "failed", "it calls exit: a protocol's decision returns"
     except Exception as error:  # noqa: BLE001 (it is a student's code, and the sentence is for its author)
         is_unwritten = isinstance(error, NotImplementedError) or _is_missing(file, error)
-        outcome = "unwritten" if is_unwritten else "failed", _raised(file, error)
+        message = _raised(file, error)
+        if not is_unwritten and (call := calls.call_that_raised(error)):
+            got = traceback.format_exception_only(error)[0]
+            message = Mistake(message, call=call, expected="a result", got=got)
+        outcome = "unwritten" if is_unwritten else "failed", message
     if called:
         used = f"{called[0]} of the reference solution ({assignment.ours})"
         return "uses the reference", f"it uses {used}, so it earns no points: write your own"

@@ -1,10 +1,11 @@
 """The assignment ``quorum``: cases of a pencil's size, and what is said of an answer that fails one."""
 
+import random
 from collections.abc import Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from types import ModuleType
 
-from app.consistency.engine.versions import Version, Versioned
+from app.consistency.engine.versions import UNWRITTEN, Version, Versioned
 from homework.grading import Assignment, Mistake, Severity
 
 OLD, NEW = Versioned(Version(2, "k"), b"green"), Versioned(Version(3, "c"), b"blue")
@@ -26,10 +27,36 @@ def _values(values: Sequence[Versioned]) -> str:
     return f"[{', '.join(map(_value, values))}]"
 
 
+@cache
+def _generated_answers() -> list[list[Versioned]]:
+    """Return answers of one to seven replicas: unwritten, with equal counters, and with large counters.
+
+    The inputs are the same in every run. They find a mistake that depends on the number of answers or on
+    the size of a counter in milliseconds, where the simulation needs many seeds.
+    """
+    choose = random.Random(1)
+    inputs = []
+    for size in range(1, 8):
+        for counter in (0, 8, 98, 254):
+            versions = [Version(counter + step, writer) for step in (1, 2) for writer in ("9f", "a0", "a1")]
+            values = [Versioned(version, choose.choice((b"", b"red", b"blue"))) for version in versions]
+            for _ in range(2):
+                inputs.append(choose.choices([UNWRITTEN, *values], k=size))
+            old, new = sorted(choose.sample([UNWRITTEN, *values], 2), key=lambda value: value.version)
+            inputs.append([new] * (size - 1) + [old])
+        # Only one replica has the newest version, in each position.
+        inputs += [[OLD] * at + [NEW] + [OLD] * (size - at - 1) for at in range(size)]
+    return inputs
+
+
+def _greatest(answers: Sequence[Versioned]) -> Versioned:
+    return max(answers, key=lambda value: value.version)
+
+
 def _newest(answer: ModuleType) -> Iterator[str]:
     one_is_new = [NEW, OLD, OLD], [OLD, NEW, OLD], [OLD, OLD, NEW]
     for answers in ([OLD, NEW, NEW], [OLD], *one_is_new, [OLD, ADAS, NEW]):
-        chosen, expected = answer.newest(list(answers)), max(answers, key=lambda value: value.version)
+        chosen, expected = answer.newest(list(answers)), _greatest(answers)
         mistake = partial(Mistake, call=f"newest({_values(answers)})", expected=_value(expected))
         if chosen not in answers:
             why = "an answer is a value with its version, and that is none"
@@ -47,6 +74,16 @@ def _newest(answer: ModuleType) -> Iterator[str]:
             expected="the same value both times",
             got=f"{first!r}, then {second!r}",
         )
+    for answers in _generated_answers():
+        if (chosen := answer.newest(list(answers))) != _greatest(answers):
+            yield Mistake(
+                "newest did not return the answer with the greatest version",
+                "nearly correct",
+                call=f"newest({_values(answers)})",
+                expected=_value(_greatest(answers)),
+                got=repr(chosen),
+            )
+            return
 
 
 def _next_version(answer: ModuleType) -> Iterator[str]:
@@ -80,6 +117,16 @@ def _next_version(answer: ModuleType) -> Iterator[str]:
             expected=f"a Version with a counter above {LATE.version.counter}",
             got=repr(mine),
         )
+    for answers in _generated_answers():
+        greatest = _greatest(answers).version
+        mine, other = (answer.next_version(list(answers), write_id) for write_id in ("0a0", "0a1"))
+        mistake = partial(Mistake, severity="nearly correct", call=f"next_version({_values(answers)}, '0a0')")
+        if not isinstance(mine, Version) or mine <= greatest:
+            message = "the new version is not greater than every version in the answers"
+            yield mistake(message, expected=f"a Version above {_version(greatest)}", got=repr(mine))
+        elif mine == other:
+            message = "two writes with the ids '0a0' and '0a1' get the same version"
+            yield mistake(message, expected="a different version for each id", got=f"{mine!r} for both")
 
 
 def _adopts(answer: ModuleType) -> Iterator[str]:
@@ -109,6 +156,12 @@ def _adopts(answer: ModuleType) -> Iterator[str]:
             "of two values with counter 4, a replica keeps the lesser id's; the greater version is newer"
         )
         yield mistake(message, ADAS, BOBS, "nearly correct")
+    for answers in _generated_answers():
+        held, offered = answers[0], answers[-1]
+        is_newer = offered.version > held.version
+        if held != offered and bool(answer.adopts(held.version, offered.version)) != is_newer:
+            message = "a replica must adopt a greater version, and must not adopt a smaller one"
+            yield mistake(message, held, offered, "nearly correct")
 
 
 _ONE_OF_FOUR = "one replica of four has blue, and it was returned: the next read asks others, and gets green"
@@ -132,9 +185,27 @@ def _needs_write_back(answer: ModuleType) -> Iterator[str]:
         if bool(got := answer.needs_write_back(list(answers), w)) != expected:
             call = f"needs_write_back({_values(answers)}, {w})"
             yield Mistake(message, severity, call=call, expected=repr(expected), got=repr(got))
+    for answers in _generated_answers():
+        holders = answers.count(_greatest(answers))
+        for w in (holders + 1, holders + 2):
+            if not (got := answer.needs_write_back(list(answers), w)):
+                yield Mistake(
+                    f"the read skips the write-back, but w is {w} and the newest version is in only "
+                    f"{holders} of the answers",
+                    "nearly correct",
+                    call=f"needs_write_back({_values(answers)}, {w})",
+                    expected="True",
+                    got=repr(got),
+                )
+                return
 
 
 FUNCTIONS = (_newest, _next_version, _adopts, _needs_write_back)
 ASSIGNMENT = Assignment(
-    "app/consistency/quorum.py", "newest, next_version, adopts, needs_write_back", "quorum", "hard", seeds=30
+    "app/consistency/quorum.py",
+    "newest, next_version, adopts, needs_write_back",
+    "quorum",
+    "hard",
+    seeds=12,  # few, because the generated inputs find rare mistakes sooner
+    first=13,
 )

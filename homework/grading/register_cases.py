@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from datetime import datetime, tzinfo
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Self
@@ -18,6 +19,7 @@ _MOST_TRIPS = 30  # round trips in one operation, before it has taken too long
 # Of app.consistency.quorum.Register, where all is well: it asks, and a write then stores.
 OURS = {"write": 2, "read": 1}
 _NO_RESULT = (InDoubt, Refused)
+_EITHER_ERROR = "raises Refused or InDoubt"
 _CLOCKS = [f"{name}{unit}" for name in ("time", "monotonic", "perf_counter") for unit in ("", "_ns")]
 
 
@@ -63,7 +65,15 @@ def _register(answer: ModuleType) -> Iterator[str]:
         yield from _one_after_the_other(answer, nullcontext, "what makes a value newer than another?")
     yield from _one_after_the_other(answer, _slow_clocks, "bob's clock is slow")
     for edge_case in (_incomplete, _most_are_down, _of_seven, _others_are_up):
-        yield from (Mistake(message, "nearly correct") for message in edge_case(answer))
+        for mistake in edge_case(answer):
+            mistake.severity = "nearly correct"
+            yield mistake
+
+
+def _mistake(scenario: str, expected: str, outcome: object, message: str) -> Mistake:
+    """Describe a scenario whose last operation had the wrong outcome, as :func:`_ended` returns it."""
+    got = f"raises {outcome.__name__}" if isinstance(outcome, type) else f"returns {outcome!r}"
+    return Mistake(message, call=scenario, expected=expected, got=got)
 
 
 def _two_clients(answer: ModuleType, count: int = 5) -> tuple[Replicas, Any, Any]:
@@ -89,30 +99,47 @@ def _ended(operation: Any, *given: str) -> Any:
 def _alone(answer: ModuleType) -> Iterator[str]:
     _, ada, bob = _two_clients(answer)
     if (found := _ended(ada.read)) is not None:
-        yield f"nothing was ever written, and a read returned {found!r} instead of None"
+        message = f"nothing was ever written, and a read returned {found!r} instead of None"
+        yield _mistake("all replicas up: read()", "returns None", found, message)
+    scenario = "all replicas up: ada's write('green')"
     if (ended := _ended(ada.write, "green")) in _NO_RESULT:
-        yield f"all replicas are up, and ada's write raised {ended.__name__}"
+        message = f"all replicas are up, and ada's write raised {ended.__name__}"
+        yield _mistake(scenario, "returns", ended, message)
     elif (found := _ended(ada.read)) != "green":
-        yield f"ada wrote 'green', and then read {found!r}"
+        message = f"ada wrote 'green', and then read {found!r}"
+        yield _mistake(f"{scenario}, then her read()", "returns 'green'", found, message)
     elif (found := _ended(bob.read)) != "green":
-        yield f"ada wrote 'green' and reads it, and bob reads {found!r}: it is in her memory only"
+        message = f"ada wrote 'green' and reads it, and bob reads {found!r}: it is in her memory only"
+        yield _mistake(f"{scenario}, then bob's read()", "returns 'green'", found, message)
 
 
 def _some_are_down(answer: ModuleType) -> Iterator[str]:
     replicas, ada, bob = _two_clients(answer)
     replicas.only(1, 2, 3)
+    scenario = "replicas 1, 2, 3 up: ada's write('green')"
     if (ended := _ended(ada.write, "green")) in _NO_RESULT:
-        yield f"replicas 4 and 5 are down, and ada's write raised {ended.__name__}: two of five may be down"
+        why = f"replicas 4 and 5 are down, and ada's write raised {ended.__name__}: two of five may be down"
+        yield _mistake(scenario, "returns", ended, why)
         return
     having = [index for index, (text, _) in replicas.held.items() if text]
     replicas.only(5, 4, 3)
     found = _ended(bob.read)
+    wrong_read = partial(_mistake, f"{scenario}; 3, 4, 5 up: bob's read()", "returns 'green'", found)
     if len(having) < 3:
-        yield f"ada's write has ended, and only {having} of five replicas have it: those may all be down next"
+        yield Mistake(
+            f"ada's write has ended, and only {having} of five replicas have it: those may all be down next",
+            call=scenario,
+            expected="three replicas have the value",
+            got=f"replicas {having} have it",
+        )
     elif found in _NO_RESULT:
-        yield f"replicas 1 and 2 are down, and bob's read raised {found.__name__}: two of five may be down"
+        yield wrong_read(
+            f"replicas 1 and 2 are down, and bob's read raised {found.__name__}: two of five may be down"
+        )
     elif found != "green":
-        yield f"1, 2 and 3 have 'green'; 3, 4 and 5 are up, and bob read {found!r}: replica 3 could tell him"
+        yield wrong_read(
+            f"1, 2 and 3 have 'green'; 3, 4 and 5 are up, and bob read {found!r}: replica 3 could tell him"
+        )
     else:
         yield from _too_few(replicas, ada)
 
@@ -121,12 +148,15 @@ def _too_few(replicas: Replicas, ada: Any) -> Iterator[str]:
     replicas.only(1, 2)
     before = dict(replicas.held)
     ended = _ended(ada.write, "blue")
+    scenario = "replicas 1, 2 up: ada's write('blue')"
     if ended not in _NO_RESULT:
-        yield "three of five replicas are down, and ada was told that 'blue' is written: that is in doubt"
+        message = "three of five replicas are down, and ada was told that 'blue' is written: that is in doubt"
+        yield _mistake(scenario, _EITHER_ERROR, ended, message)
     elif ended is Refused and replicas.held != before:
         is_back = all(text == before[index][0] for index, (text, _) in replicas.held.items())
         have = "had it: somebody may have read it" if is_back else "have it: somebody may read it yet"
-        yield f"3, 4 and 5 are down; ada's 'blue' was refused, and 1 and 2 {have}"
+        message = f"3, 4 and 5 are down; ada's 'blue' was refused, and 1 and 2 {have}"
+        yield _mistake(scenario, "raises InDoubt, or raises Refused before it stores", ended, message)
 
 
 class _Calendar(datetime):
@@ -166,51 +196,70 @@ def _one_after_the_other(
         replicas.only(*up)
         if (found := _ended(ada.read)) != "blue":
             story = f"ada wrote 'green' to 1, 2 and 3, then bob 'blue' to 3, 4 and 5; {up} answer"
-            yield f"{story}, and a read returned {found!r}: {why}"
+            message = f"{story}, and a read returned {found!r}: {why}"
+            yield _mistake(f"{story}: ada's read()", "returns 'blue'", found, message)
 
 
-def _incomplete(answer: ModuleType) -> Iterator[str]:
+def _incomplete(answer: ModuleType) -> Iterator[Mistake]:
     replicas, ada, bob = _two_clients(answer)
     _ended(ada.write, "green")
     replicas.only(1, 2, 3, storing=(1,))
-    if _ended(ada.write, "blue") not in _NO_RESULT:
-        yield "ada's 'blue' was set at replica 1 alone, and she was told that it is written: who has done it?"
+    scenario = "write('green'); then write('blue'), which only replica 1 stores"
+    if (ended := _ended(ada.write, "blue")) not in _NO_RESULT:
+        yield _mistake(
+            scenario,
+            "raises InDoubt",
+            ended,
+            "ada's 'blue' was set at replica 1 alone, and she was told that it is written: who has done it?",
+        )
         return
     replicas.only(1, 2, 3)
     first = _ended(bob.read)
     replicas.only(3, 4, 5)
     second = _ended(bob.read)
     if (first, second) == ("blue", "green"):
-        yield "replica 1 alone has 'blue'; bob read it, and then 'green' from 3, 4 and 5: time ran backwards"
+        yield _mistake(
+            f"{scenario}; 1, 2, 3 up: read() returns 'blue'; 3, 4, 5 up: read()",
+            "returns 'blue'",
+            second,
+            "replica 1 alone has 'blue'; bob read it, and then 'green' from 3, 4 and 5: time ran backwards",
+        )
 
 
-def _most_are_down(answer: ModuleType) -> Iterator[str]:
+def _most_are_down(answer: ModuleType) -> Iterator[Mistake]:
     replicas, ada, bob = _two_clients(answer)
     replicas.only(1, 2, 3)
     _ended(ada.write, "green")
     replicas.only(4, 5)
     if (found := _ended(bob.read)) not in _NO_RESULT:
-        yield f"1, 2 and 3 have 'green' and are down, and bob read {found!r}: two of five can't know"
+        message = f"1, 2 and 3 have 'green' and are down, and bob read {found!r}: two of five can't know"
+        yield _mistake("replicas 1, 2, 3 up: write('green'); 4, 5 up: read()", _EITHER_ERROR, found, message)
     replicas.only()  # an error here would break off a run under faults, and say less
     _ended(bob.read)
     _ended(bob.write, "blue")
 
 
-def _of_seven(answer: ModuleType) -> Iterator[str]:
+def _of_seven(answer: ModuleType) -> Iterator[Mistake]:
     replicas, ada, bob = _two_clients(answer, 7)
     replicas.only(1, 2, 3, 4)
     _ended(ada.write, "green")
     replicas.only(7, 6, 5, 4)
     if (found := _ended(bob.read)) != "green":
-        yield f"of seven replicas 1 to 4 were up when ada wrote 'green', then 4 to 7, and bob read {found!r}"
+        yield _mistake(
+            "seven replicas, 1 to 4 up: write('green'); 4 to 7 up: read()",
+            "returns 'green'",
+            found,
+            f"of seven replicas 1 to 4 were up when ada wrote 'green', then 4 to 7, and bob read {found!r}",
+        )
 
 
-def _others_are_up(answer: ModuleType) -> Iterator[str]:
+def _others_are_up(answer: ModuleType) -> Iterator[Mistake]:
     replicas, ada, _ = _two_clients(answer)
     replicas.only(1, 2, 3, later=(1, 4, 5))
     if (ended := _ended(ada.write, "green")) in _NO_RESULT:
         story = "1, 2 and 3 answered ada; before she wrote, 2 and 3 went down, and 4 and 5 came back"
-        yield f"{story}. She raised {ended.__name__}, and three of five are up: ask again (promise 2)"
+        message = f"{story}. She raised {ended.__name__}, and three of five are up: ask again (promise 2)"
+        yield _mistake(f"write('green'): {story}", "returns", ended, message)
 
 
 FUNCTIONS = (_register,)  # a whole protocol: its parts are worth nothing alone

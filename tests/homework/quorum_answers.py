@@ -66,3 +66,20 @@ def needs_write_back(answers, w): return len(set(answers)) > 1
 def needs_write_back(answers, w): return sum(one.value == newest(answers).value for one in answers) < w
 """
 WRONG = mistakes(RIGHT, _WRONG)
+
+# These answers are right for the hand-written cases, and wrong for other sizes, counters or ids.
+SUBTLY_WRONG = {
+    "newest of four": "def newest(answers): return max(answers[:4], key=lambda a: a.version)",
+    "newest of the last three": "def newest(answers): return max(answers[-3:], key=lambda a: a.version)",
+    "newest as text": "def newest(answers): return max(answers, key=lambda a: str(a.version))",
+    "smaller id wins": "def newest(a): return min(a, key=lambda v: (-v.version.counter, v.version.writer))",
+    "empty is unwritten": "def newest(a): return max(a, key=lambda v: (bool(v.value), v.version))",
+    "version of three": "def next_version(a, id): return Version(newest(a[:3]).version.counter + 1, id)",
+    "version of two": "def next_version(a, id): return Version(newest(a[:2]).version.counter + 1, id)",
+    "shortened id": "def next_version(a, id): return Version(newest(a).version.counter + 1, id[0])",
+    "adopts as text": "def adopts(held, offered): return str(offered) > str(held)",
+    "ids too": "def adopts(h, o): return o > h and (o.counter != h.counter + 1 or o.writer > h.writer)",
+    "w is at most four": "def needs_write_back(a, w): return a.count(newest(a)) < min(w, 4)",
+    "three of many": "def needs_write_back(a, w): return len(a) < w or a.count(newest(a)) < 3",
+    "one answer is enough": "def needs_write_back(a, w): return len(a) > 1 and a.count(newest(a)) < w",
+}

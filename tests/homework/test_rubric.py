@@ -5,7 +5,7 @@ import pytest
 from homework.grading.pencil import check_functions
 from homework.grading.result import Result
 from homework.grading.rubric import Run, scored
-from tests.homework import handed_in, quorum_answers
+from tests.homework import ANSWERS, handed_in, quorum_answers
 
 REFERENCE = "import app.consistency.quorum as reference\n"
 
@@ -60,3 +60,31 @@ def test_a_failed_function_has_its_input_and_both_results(tmp_path):
 def test_a_result_survives_its_json_form(tmp_path):
     result = result_of("def adopts(held, offered): raise ValueError('\\udc80')", tmp_path)
     assert Result.model_validate_json(result.model_dump_json()) == result
+
+
+@pytest.mark.parametrize("mistake", quorum_answers.SUBTLY_WRONG)
+def test_the_cases_find_a_rare_mistake_without_the_simulation(mistake, tmp_path):
+    assert result_of(quorum_answers.SUBTLY_WRONG[mistake], tmp_path).steps[0].status == "failed"
+
+
+def test_an_exception_is_reported_with_the_arguments_as_they_were_passed(tmp_path):
+    changes = "def fail(text): raise KeyError(text)\ndef needs_write_back(a, w): a.clear(); w = 0; fail('x')"
+    row = result_of(changes, tmp_path).functions[3]
+    assert row.input.startswith("needs_write_back([Versioned(")
+    assert row.input.endswith("], 3)")
+    assert row.got == "KeyError: 'x'"
+
+
+def test_an_exception_at_import_has_no_input(tmp_path):
+    assert {row.input for row in result_of("raise KeyError", tmp_path).functions} == {""}
+
+
+@pytest.mark.whole
+@pytest.mark.parametrize("name", ANSWERS)
+def test_every_typical_mistake_has_its_input_and_both_results(name, tmp_path):
+    for thought, (answer, _) in ANSWERS[name].WRONG.items():
+        if thought in ("a loop without a way out", "nothing yet"):
+            continue
+        rows = [row for row in check_functions(name, handed_in(answer, tmp_path)) if not row.passed]
+        assert rows, thought
+        assert all(row.input and row.expected and row.got for row in rows), (thought, rows)
