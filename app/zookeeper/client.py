@@ -139,7 +139,7 @@ def connect(
 
 def is_own_client(client: KazooClient) -> bool:
     """Return whether the client is one of this project's, real or simulated, rather than a caller's."""
-    return isinstance(client.handler, Handler) or around().is_simulated
+    return isinstance(client.handler, Handler) or getattr(client, "is_simulated", False)
 
 
 def disconnect(client: KazooClient) -> None:

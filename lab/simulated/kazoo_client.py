@@ -209,6 +209,8 @@ class _Handler(SequentialEventletHandler):  # type: ignore[misc]  # kazoo has no
 class Client(KazooClient):  # type: ignore[misc]  # kazoo has no annotations
     """Not yet started, as kazoo's. ``timeout``: of its session, in seconds; ``servers``: all, by default."""
 
+    is_simulated = True
+
     def __init__(
         self,
         ensemble: SimulatedEnsemble,

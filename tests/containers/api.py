@@ -12,6 +12,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from tests.containers import certificates
 from tests.k8s.manifests import K8S, find, read
+from tests.prerequisites import require_program
 
 TOKEN = "of-the-service-account"
 # Where Kubernetes mounts it, and the client looks for it.
@@ -34,6 +35,7 @@ class Api(ThreadingHTTPServer):
     """
 
     def __init__(self, address, folder, kind="complete", address_in_certificate=None):
+        require_program("openssl")  # before there is a socket to close
         super().__init__((address, 0), _Handler)
         self.labels = {}
         self.patches = []

@@ -95,7 +95,7 @@ class Played:
 
 
 def all_held(runs):
-    """Assert that every run held. Inconclusive runs come last, so that their rerun cannot hide a violation."""
+    """Assert that every run held. Inconclusive runs come last, so that a rerun cannot hide a violation."""
     return all(run.held() for run in sorted(runs, key=lambda run: run.status == IN_DOUBT))
 
 

@@ -85,9 +85,10 @@ _SAID = re.compile(r'""".*?"""|#[^\n]*', re.S)
 # What a reader makes.
 MADE = {
     "app/answers.zip",  # homework handout
-    "ada_4711_quorum.py",
-    "ada_LATE_4711_90001_quorum.py",
-    "3_ada_attempt_2026-12-01-10-00-00_quorum.py",
+    "one_4711_quorum.py",
+    "onestudent_LATE_4711_90001_quorum.py",
+    "3_s1_attempt_2026-12-01-10-00-00_quorum.py",
+    "full.py",  # a demo that a test writes
     "Quorum.py",
     "app/jobs/letters.py",
     "demo_NAME.py",
@@ -103,6 +104,7 @@ MADE = {
     "mutant.patch",
     "docs/break-it-yourself.html",  # make site
     "docs/demos.html",
+    "docs/histories.html",
     "docs/homework.html",
     *(f"docs/protocols/{name}.html" for name in ("eventual", "primary-backup", "quorum")),
 }

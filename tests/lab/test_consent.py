@@ -21,7 +21,7 @@ def ask_at_terminal(monkeypatch):
     """Return a function that types the given text at a terminal and returns the decision and the screen."""
     monkeypatch.delenv(prepare.CONSENT_VARIABLE, raising=False)
     keyboard, terminal = os.openpty()
-    with open(terminal, encoding="utf-8") as stdin:
+    with os.fdopen(terminal, encoding="utf-8") as stdin:
 
         def ask(typed):
             os.write(keyboard, typed.encode())

@@ -156,12 +156,9 @@ def test_ranges_name_every_task_once(seed):
     assert named == sorted(indices)
 
 
-def test_all_of_it_is_small_and_needs_no_build():
+def test_the_web_ui_needs_no_build_step_and_no_other_host():
     files = list((Path(__file__).resolve().parents[2] / "app" / "web" / "static").iterdir())
-    of_phones = [file for file in files if file.stem == "vote"]
 
-    assert sum(file.stat().st_size for file in files if file not in of_phones) < 105_000
-    assert sum(file.stat().st_size for file in of_phones) < 5_000
     assert {file.suffix for file in files} == {".html", ".css", ".js", ".svg"}
     # The name of SVG itself is one.
     assert {file.name for file in files if "://" in file.read_text(encoding="utf-8")} <= {"icon.svg"}

@@ -23,6 +23,8 @@ from tests.unit.simulation.playing import scenes
 GONE = [("10.0", "demo_hard_quorum.py"), ("10.0", "demo_medium_primary_backup.py")]
 
 FEW = ("--operations", "4", "--faults", "none")
+# Release 12.0 could run this demo only with one protocol at a time.
+EXTRA_OPTIONS = {("12.0", "demo_tasks.py"): ("--protocol", "full")}
 
 
 def programs(beginning):
@@ -100,7 +102,10 @@ def played(tmp_path_factory):
     for (release, name), folder in folders.items():
         folder.joinpath("own").mkdir()
         folder.joinpath(name).write_text(recorded(release)["programs"][name], encoding="utf-8")
-    runs = [json.dumps([str(folder), str(folder / name), *FEW]) for (_, name), folder in folders.items()]
+    runs = [
+        json.dumps([str(folder), str(folder / name), *FEW, *EXTRA_OPTIONS.get((release, name), ())])
+        for (release, name), folder in folders.items()
+    ]
     command = [sys.executable, "-W", "ignore", "-m", "tests.demos.simulating"]
     done = subprocess.run(
         command, cwd=ROOT, input="\n".join(runs), stdout=subprocess.PIPE, text=True, timeout=200, check=True

@@ -14,7 +14,12 @@ OF_A_CLONE = re.compile(r"\bmake [a-z-]+( [A-Z]+=|`|\"|$)|python3? -m |\.py --|\
 # They ask where they stand; or speak to an older Python, or of a pod.
 ASKING = {"app/place.py", "app/__init__.py", "app/demo/story.py"}
 # What they write or measure is a clone's.
-OF_CLONES = {"homework/grading/github.py", "homework/grading/gradescope.py", "proof/bench/tab.py"}
+OF_CLONES = {
+    "homework/instructor/github.py",
+    "homework/instructor/gradescope.py",
+    "homework/instructor/handout_texts.py",
+    "proof/bench/tab.py",
+}
 
 
 @pytest.mark.parametrize(
