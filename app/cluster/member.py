@@ -44,6 +44,9 @@ class Member:
         expire_records: passed on to :class:`Primary`.
     """
 
+    name: str
+    ack_timeout_s: float
+
     def __init__(
         self,
         client: KazooClient,
@@ -70,7 +73,10 @@ class Member:
         self.lost: list[str] = []  # committed transactions whose payload could be had nowhere on taking over
         roles = Roles(self._lead, self._back_up, self._join, self._stand_by, self._pause)
         self._candidate = Candidate(self._client, self.name, roles, self.machine)
-        self.start = self._candidate.start
+
+    def start(self) -> None:
+        """Join the election, and from then on take the role that it assigns."""
+        self._candidate.start()
 
     def stop(self) -> None:
         """Stop acting. The seat goes with the session, which is the caller's."""

@@ -106,6 +106,8 @@ class Disk:
         files: the file system calls to use.
     """
 
+    folder: Path
+
     def __init__(self, folder: Path, attachments: Attachments | None = None, files: Files = os) -> None:
         self._attachments = attachments
         self.folder = folder  # one participant's alone
