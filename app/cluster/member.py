@@ -4,6 +4,7 @@ The same in a demo's participant and in a worker. Roles are taken, never configu
 """
 
 import logging
+from collections.abc import Callable
 from typing import Any
 
 from kazoo.client import KazooClient
@@ -42,10 +43,14 @@ class Member:
         on_step: called after each step of a transaction; must return quickly.
         on_change: called when its role may have changed; must return quickly.
         expire_records: passed on to :class:`Primary`.
+
+    Attributes:
+        start: call it to join the election. The member then takes the role that the election assigns.
     """
 
     name: str
     ack_timeout_s: float
+    start: Callable[[], None]
 
     def __init__(
         self,
@@ -73,10 +78,7 @@ class Member:
         self.lost: list[str] = []  # committed transactions whose payload could be had nowhere on taking over
         roles = Roles(self._lead, self._back_up, self._join, self._stand_by, self._pause)
         self._candidate = Candidate(self._client, self.name, roles, self.machine)
-
-    def start(self) -> None:
-        """Join the election, and from then on take the role that it assigns."""
-        self._candidate.start()
+        self.start = self._candidate.start
 
     def stop(self) -> None:
         """Stop acting. The seat goes with the session, which is the caller's."""

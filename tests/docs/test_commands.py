@@ -80,7 +80,9 @@ def test_a_simulated_command_runs(line):
 
 def test_a_history_is_written_judged_and_drawn(tmp_path):
     """In the order of the page, in a folder of the test's."""
-    lines = [line for line in commands("docs/histories.md") if re.search(r"history\.jsonl|timeline\.html", line)]
+    lines = [
+        line for line in commands("docs/histories.md") if re.search(r"history\.jsonl|timeline\.html", line)
+    ]
     assert len(lines) == 4
     for line in lines:
         run(re.sub(r"(\w+\.(?:jsonl|html))", rf"{tmp_path}/\1", line) + LIGHT * ("demo" in line), {})
