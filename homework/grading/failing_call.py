@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import FrameType
+from typing import Any
 
 
 class CallRecorder:
@@ -27,7 +28,7 @@ class CallRecorder:
         """Record calls inside the block. A profile function that is already set keeps working."""
         previous = sys.getprofile()
 
-        def watch(frame: FrameType, event: str, argument: object) -> None:
+        def watch(frame: FrameType, event: Any, argument: object) -> None:
             if previous:
                 previous(frame, event, argument)
             if event == "call" and frame.f_code.co_filename == self._file and self._is_outermost(frame):
@@ -42,7 +43,7 @@ class CallRecorder:
     def call_that_raised(self, error: BaseException) -> str:
         """Return the call as text, or an empty string if the exception did not come from a call."""
         frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
-        return self._call if self._frame in frames else ""
+        return self._call if any(frame is self._frame for frame in frames) else ""
 
     def _is_outermost(self, frame: FrameType) -> bool:
         caller = frame.f_back
@@ -57,8 +58,7 @@ def _describe(frame: FrameType) -> str:
         return ""
     values = frame.f_locals
     names = [name for name in code.co_varnames[: code.co_argcount] if name != "self" and name in values]
+    texts = {name: repr(values[name]) for name in names}
     # The default repr is an address, which differs from run to run.
-    arguments = [
-        name if type(values[name]).__repr__ is object.__repr__ else repr(values[name]) for name in names
-    ]
+    arguments = [name if text == object.__repr__(values[name]) else text for name, text in texts.items()]
     return f"{code.co_qualname}({', '.join(arguments)})"

@@ -22,6 +22,11 @@ def test_a_right_answer_gets_full_marks_without_a_server(name, tmp_path):
     assert done.returncode == 0
 
 
+def test_a_read_that_always_writes_back_keeps_the_points_of_the_simulation_and_the_demo(tmp_path):
+    done = graded("quorum", ANSWERS["quorum"].WRONG["better safe"][0], tmp_path)
+    assert done.stdout.splitlines()[-1] == "SCORE 96 of 100", done.stdout + done.stderr
+
+
 @pytest.mark.parametrize(
     ("name", "answer"),
     [("eventual", eventual_answers.SWALLOWS), ("register", register_answers.BY_NUMBER_ALONE)],
