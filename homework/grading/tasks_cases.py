@@ -65,6 +65,8 @@ def _is_free(answer: ModuleType) -> Iterator[str]:
     ):
         if bool(said := answer.is_free(task, ADA)) != wanted:
             severity: Severity = "nearly correct" if task.owner == ADA else "failed"
+            if task.has_result:  # a second result cannot be stored, so only work is lost
+                severity = "wasteful"
             yield Mistake(
                 f"ada asks is_free({task}, {ADA}), and hears {said!r}: {why}",
                 severity,

@@ -88,3 +88,9 @@ def test_every_typical_mistake_has_its_input_and_both_results(name, tmp_path):
         rows = [row for row in check_functions(name, handed_in(answer, tmp_path)) if not row.passed]
         assert rows, thought
         assert all(row.input and row.expected and row.got for row in rows), (thought, rows)
+
+
+def test_claiming_a_finished_task_is_only_wasteful(tmp_path):
+    answer, _ = ANSWERS["tasks"].WRONG["no lock, so it is free"]
+    result = scored("tasks", list(check_functions("tasks", handed_in(answer, tmp_path))), [])
+    assert result.steps[0].status == "wasteful"
