@@ -1,18 +1,35 @@
-"""Easy: eventual consistency. Five replicas, each with a copy of one configuration znode.
+"""This is the easy demo. It shows eventual consistency with five replicas of one configuration znode.
 
-The claim: when the writing ends, all copies come to hold the last value; none goes back to an older one; two
-publishers at once lose nothing. Not claimed, and shown: a copy that is cut off answers, and is stale. Each
-operation is recorded, and the checker judges the record at the end of an act and of the run.
+The protocol guarantees three things:
 
-What you will see: the notes' publisher sets the whole value without a version, and another's update is lost;
-the same two publishers lose nothing once the set is conditional; an update reaches five copies in
-milliseconds; a copy that is cut off knows since when it may be stale; code in the znode stays text.
+- When the writes stop, all replicas end up with the last value.
+- A replica never returns to an older value.
+- Two concurrent publishers do not lose each other's updates.
 
-Read app/consistency/eventual.py next. How to break it: in its ``_write`` leave out ``version=``. (van Steen &
-Tanenbaum, ch. 7.2; Terry et al., PDIS 1994; Shapiro et al., SSS 2011.)
+It does not guarantee fresh reads. A replica that is cut off from ZooKeeper still responds, with a stale
+value.
+
+The demo is divided into acts. It records every operation, and a checker looks for violations in that
+history after an act and at the end of the run. You will see:
+
+1. The naive version, from the course notes, sets the whole value without a version check. An update is lost.
+2. The same two publishers use a conditional set, and both updates survive.
+3. An update reaches all five replicas within milliseconds.
+4. A replica is cut off. It knows for how long its value may have been stale, and it catches up afterwards.
+5. Python code is written into the znode. The replicas reject it and do not execute it.
+6. Several publishers write concurrently while faults are injected.
+
+Usage:
 
     python3 demo_easy_eventual.py [--step] [--protocol both|full|notes] [--participants WHO] [--help]
-    python3 demo_easy_eventual.py --live chunk_size=2048      publish to the live workers, see each one's lag
+    python3 demo_easy_eventual.py --live chunk_size=2048
+
+The second command publishes to the running workers and shows the lag of each.
+
+Read app/consistency/eventual.py next. To break the protocol, remove ``version=`` from ``_write`` in that
+file.
+
+References: van Steen & Tanenbaum, ch. 7.2; Terry et al., PDIS 1994; Shapiro et al., SSS 2011.
 """
 
 import logging
@@ -33,13 +50,23 @@ log = logging.getLogger(__name__)
 REPLICAS = 5
 SMUGGLED = b"__import__('os').system('touch /tmp/pwned')"
 
-# --- the notes' names -----------------------------------------------------------------------------------
+# --- The variable and functions from the course notes -----------------------------------------------------
 
 global_app_config: dict[str, Any] = dict(INITIAL)
 
 
 def watch_global_config(data: bytes | None, stat: Any, event: Any = None, *, client: Any = None) -> None:
-    """What a ``DataWatch`` calls. The notes ``eval`` the text; here it is data, and must be valid."""
+    """Update ``global_app_config`` from the znode's data. Pass this function to a kazoo ``DataWatch``.
+
+    The course notes call ``eval`` on the data. This version parses it as JSON and validates it. If the
+    data is invalid, the last valid configuration is kept.
+
+    Args:
+        data: The znode's data, or None if the znode does not exist.
+        stat: The znode's metadata. Ignored.
+        event: The watch event. Ignored.
+        client: Ignored. All functions from the course notes accept this keyword.
+    """
     del stat, event, client
     try:
         global_app_config.update(parse(data) if data is not None else {})
@@ -48,15 +75,31 @@ def watch_global_config(data: bytes | None, stat: Any, event: Any = None, *, cli
 
 
 def master_push_update(*, client: Any = None) -> Copy:
-    """Publish a new ``chunk_size`` for every pod. ``client``: a kazoo client; by default, one to ZK_HOSTS."""
+    """Publish ``chunk_size=2048`` to every pod.
+
+    Args:
+        client: A kazoo client. By default, the function connects to ``ZK_HOSTS``.
+
+    Returns:
+        The configuration that was written, with the zxid (ZooKeeper transaction id) of the write.
+
+    Raises:
+        Refused: The update was not published.
+        InDoubt: It is unknown whether the update was published.
+    """
     with by_hand.session(client) as own:
         return publish(own, {"chunk_size": 2048})
 
 
-# --- the acts -------------------------------------------------------------------------------------------
+# --- The acts ---------------------------------------------------------------------------------------------
 
 
 def opening(stage: Stage) -> Copies:
+    """Start the five replicas and return them.
+
+    Args:
+        stage: The demo harness. It starts participants and records operations, and ``stage.story`` prints.
+    """
     stage.story.act("five replicas, one configuration")
     copies = Copies(stage)
     copies.bring(REPLICAS)
@@ -67,15 +110,17 @@ def opening(stage: Stage) -> Copies:
 
 
 def play(copies: Copies, protocol: str) -> None:
+    """Run the acts for one protocol: "notes" (the naive version) or "full" (the correct version)."""
     acts = [two_blind_publishers]
     if protocol == "full":
         acts = [two_publishers, an_update, a_cut_replica, code_stays_text, under_load]
     for act in acts:
         copies.stage.perform(act, copies)
-    copies.read()  # for the checker
+    copies.read()  # record the replicas' values for the checker
 
 
 def two_blind_publishers(copies: Copies) -> None:
+    """Show a lost update: two naive publishers read the same value, and the second overwrites the first."""
     stage, story = copies.stage, copies.stage.story
     story.act("the notes: two publishers set the whole value, without a version", "blind")
     copies.start_again()
@@ -89,6 +134,7 @@ def two_blind_publishers(copies: Copies) -> None:
 
 
 def two_publishers(copies: Copies) -> None:
+    """Show that a conditional set keeps the updates of both concurrent publishers."""
     stage, story = copies.stage, copies.stage.story
     story.act("the full protocol: the same two, with a conditional set", "conditional")
     copies.start_again()
@@ -104,15 +150,16 @@ def two_publishers(copies: Copies) -> None:
 
 
 def how_it_ends(copies: Copies) -> None:
-    """What every copy holds in the end, and what the checker says of it."""
+    """Wait for the replicas to converge, then print their value and the checker's verdict."""
     stage = copies.stage
     copies.settle()
     stage.story.say(f"every replica ends with {copies.common().value}")
-    copies.read()  # for the checker
+    copies.read()  # record the replicas' values for the checker
     stage.story.verdict_of(judge_copies(stage.history(stage.protocol)))
 
 
 def an_update(copies: Copies) -> None:
+    """Publish one update, and show how long each replica takes to apply it."""
     stage, story, client = copies.stage, copies.stage.story, copies.stage.client
     story.act("an update, and how long each copy lags behind it", "update")
     DataWatch(client, "/config/mapreduce_params", watch_global_config)
@@ -128,6 +175,7 @@ def an_update(copies: Copies) -> None:
 
 
 def a_cut_replica(copies: Copies) -> None:
+    """Show that a partitioned replica serves a stale value, and converges after the partition heals."""
     stage, story = copies.stage, copies.stage.story
     story.act("a replica is cut off: available, and stale", "old copy")
     victim = stage.choose.choice(stage.present)
@@ -152,10 +200,13 @@ def a_cut_replica(copies: Copies) -> None:
 
 
 def code_stays_text(copies: Copies) -> None:
+    """Show that replicas reject code in the znode, and that a publisher rejects an invalid value."""
     stage, story = copies.stage, copies.stage.story
     story.act("code is written into the znode", "code")
     overwrite(stage.client, SMUGGLED)
-    stage.require(lambda: all(copies.of(one).rejected for one in stage.present), "every replica rejects it")
+    stage.require(
+        lambda: all(copies.of(replica).rejected for replica in stage.present), "every replica rejects it"
+    )
     story.say(f"it now holds {SMUGGLED.decode()}")
     story.say(f"the notes would eval that, in every pod; here each replica keeps {copies.common().value}")
     copies.start_again()
@@ -166,14 +217,15 @@ def code_stays_text(copies: Copies) -> None:
 
 
 def under_load(copies: Copies) -> None:
+    """Run concurrent publishers while faults are injected, then wait for the replicas to converge."""
     stage = copies.stage
     publishers = [stage.session() for _ in range(stage.options.clients)]
 
     def publish_one(publisher: int) -> None:
-        key = f"key_{publisher % 3}"  # fewer keys than publishers: some collide
+        key = f"key_{publisher % 3}"  # only three keys, so that some publishers write the same key
         copies.publish(f"publisher-{publisher}", publishers[publisher - 1], key, stage.fresh())
 
-    with stage.load(f"updates by {len(publishers)} publishers", at_most=REPLICAS - 1):  # faulty at once
+    with stage.load(f"updates by {len(publishers)} publishers", at_most=REPLICAS - 1):  # faulty replicas
         stage.crowd(publish_one)
     copies.settle()
     stage.story.say(f"all {len(stage.present)} replicas hold zxid {copies.common().mzxid:#x}")
@@ -193,6 +245,7 @@ DEMO = Demo(
 
 
 def main(argv: Sequence[str] | None = None) -> int:
+    """Run the demo with the given command-line arguments, and return the exit status."""
     return main_of(DEMO, argv)
 
 

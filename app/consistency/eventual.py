@@ -1,21 +1,33 @@
-"""Eventual consistency: one configuration znode, and a copy of it in every pod.
+"""This module implements eventual consistency for one configuration znode that every pod replicates.
 
-Each pod keeps a copy, carried by kazoo's ``DataWatch``, and answers from it without asking anybody: fast,
-available while ZooKeeper is out of reach, and possibly stale. Copies compare the zxid of the write that made
-a value (``mzxid``): one order for all writes of the store. (The notes' ``global_app_config`` is our ``copy``,
-``watch_global_config`` our ``hear``, ``master_push_update`` our ``publish``.)
+A publisher changes the znode with :func:`publish`. Each pod runs a :class:`ConfigReplica`, which keeps a
+local copy up to date with kazoo's ``DataWatch``. Reading the local copy sends no request. It is therefore
+fast and works while ZooKeeper is unreachable, but the value may be stale.
 
-Promised:
-    * a copy never goes back while the store keeps its history: a client of one pod has monotonic reads
-      (Terry et al., PDIS 1994, section 4);
-    * if writes stop and sessions return, every copy comes to hold the last value, if that is valid (eventual
-      convergence; Shapiro et al., SSS 2011; the store orders the writes, so copies have nothing to merge);
-    * no update is lost: a publisher merges its change into the latest value, and writes the result only if
-      that is still the latest.
-Not promised to a client that goes from pod to pod: monotonic reads, or read-your-writes.
+A replica decides which of two values is newer by their ``mzxid``, the id of the ZooKeeper transaction
+(zxid) that wrote the value. Zxids put all writes to a ZooKeeper ensemble in one order.
 
-Watches are one-shot and a session may miss some (Hunt et al., USENIX ATC 2010, section 2.1): that never
-matters here, because a copy is read again on every event, every reconnect, and a slow jittered timer.
+The protocol guarantees:
+
+- Monotonic reads on one pod. A replica never returns to an older value, as long as ZooKeeper keeps its
+  history (Terry et al., PDIS 1994, section 4).
+- Eventual convergence. If writes stop and all sessions reconnect, every replica ends up with the last
+  value, provided that the value is valid (Shapiro et al., SSS 2011). ZooKeeper orders the writes, so
+  replicas have nothing to merge.
+- No lost updates. A publisher merges its change into the latest value, and writes the result only if that
+  value is still the latest.
+
+A client that moves from pod to pod gets neither monotonic reads nor read-your-writes.
+
+A watch fires only once, and a session can miss changes (Hunt et al., USENIX ATC 2010, section 2.1). That
+does not matter here, because a replica reads the znode again after every event, after every reconnect, and
+on a slow timer with jitter.
+
+The names in the course notes correspond to these:
+
+    global_app_config      ConfigReplica.copy
+    watch_global_config    ConfigReplica.hear
+    master_push_update     publish
 """
 
 import logging
@@ -28,7 +40,7 @@ from typing import Any
 import eventlet
 from kazoo.client import KazooClient
 from kazoo.exceptions import BadVersionError, NoAuthError, NodeExistsError, NoNodeError
-from kazoo.recipe.watchers import DataWatch as DataWatch  # the easy demo's, too
+from kazoo.recipe.watchers import DataWatch as DataWatch  # re-exported for the easy demo
 from pydantic import BaseModel, ConfigDict, Field, JsonValue, TypeAdapter, ValidationError
 
 from app.concurrency import Notify
@@ -43,48 +55,68 @@ log = logging.getLogger(__name__)
 INITIAL = {"chunk_size": 1024}
 
 
-# --- decisions: pure functions over values --------------------------------------------------------------
+# --- Decisions: pure functions without I/O ----------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Copy:
-    """What one pod holds: the value, and the zxid of the write that made it (-1: nothing yet)."""
+    """A configuration value together with the zxid of the write that produced it.
+
+    Attributes:
+        mzxid: The zxid of that write. A greater zxid means a newer value. -1 means that there is none yet.
+        value: The configuration, or None before the first value has arrived.
+    """
 
     mzxid: int = -1
     value: Mapping[str, JsonValue] | None = None
 
 
 def newer(held: Copy, offered: Copy) -> Copy:
-    """Which of the two a copy holds from now on: never an older one; a tie changes nothing."""
+    """Return the copy that a replica keeps: ``offered`` if it is strictly newer, otherwise ``held``."""
     return offered if offered.mzxid > held.mzxid else held
 
 
 def merged(current: Mapping[str, JsonValue], change: Mapping[str, JsonValue]) -> dict[str, JsonValue]:
-    """``current`` with ``change`` laid over it: keys that the change doesn't name are kept."""
+    """Return ``current`` updated with ``change``. Keys that are not in ``change`` keep their values."""
     return {**current, **change}
 
 
 def has_happened(expected: int, sent: bytes, found_version: int, found: bytes) -> bool | None:
-    """Whether a conditional set without a reply was carried out, judged by what is there now.
+    """Work out from the znode's current state whether a conditional set that got no reply took effect.
 
-    It was to replace znode version ``expected``, which only one write ever does. True: it did. False: it did
-    not, or not yet; it may be sent again: at most one of the two happens. None: later writes hide the answer.
+    Only one write can ever replace znode version ``expected``. If the znode is exactly one version
+    further, its data shows whether that write was ours.
+
+    Args:
+        expected: The znode version that the set was to replace.
+        sent: The data that the set carried.
+        found_version: The znode's current version.
+        found: The znode's current data.
+
+    Returns:
+        True if the set took effect. False if it did not, or has not yet; it is then safe to send it again,
+        because at most one of the two sets can succeed. None if later writes have hidden the outcome.
     """
     if found_version <= expected:
         return False
     return found == sent if found_version == expected + 1 else None
 
 
-# --- what a configuration may be: JSON with its known keys in range, parsed and never executed -------------
+# --- Validation: a configuration is JSON, which is parsed and never executed ------------------------------
 
 
 class Parameters(BaseModel):
-    """The keys that the worker knows, with their ranges. Keys that it doesn't know are kept."""
+    """The configuration keys that the worker knows, with their valid ranges. Unknown keys are kept.
+
+    Attributes:
+        chunk_size: The number of rows or lines in one map task.
+        min_nodes: The number of workers that an upload needs in classroom mode. Outside classroom mode,
+            the ``MIN_NODES`` setting applies.
+    """
 
     model_config = ConfigDict(extra="allow", frozen=True)
 
-    chunk_size: int = Field(ge=1, le=1_000_000, strict=True)  # rows (or lines) per map task
-    # For an upload, in a classroom; else MIN_NODES.
+    chunk_size: int = Field(ge=1, le=1_000_000, strict=True)
     min_nodes: int = Field(default=5, ge=1, le=5, strict=True)
 
 
@@ -92,7 +124,11 @@ _JSON_OBJECT = TypeAdapter(dict[str, JsonValue])
 
 
 def parse(data: bytes) -> dict[str, JsonValue]:
-    """The configuration in ``data``. Raises Malformed."""
+    """Parse and validate the data of the configuration znode.
+
+    Raises:
+        Malformed: The data is not a JSON object, or does not satisfy :class:`Parameters`.
+    """
     try:
         value = bounded(_JSON_OBJECT.validate_json(data), data)
         Parameters.model_validate(value)
@@ -105,7 +141,10 @@ def parse(data: bytes) -> dict[str, JsonValue]:
 
 
 def parse_leniently(data: bytes) -> dict[str, JsonValue]:
-    """What a change is merged into: any JSON object. Other bytes are replaced, by :data:`INITIAL`."""
+    """Return the JSON object in ``data`` without validating its keys, or :data:`INITIAL` if there is none.
+
+    A publisher merges its change into this result, so that it can repair an invalid configuration.
+    """
     try:
         return json_object(data)
     except Malformed:
@@ -113,7 +152,12 @@ def parse_leniently(data: bytes) -> dict[str, JsonValue]:
 
 
 def encoded(value: Mapping[str, JsonValue]) -> bytes:
-    """The znode's bytes. Raises Malformed or Refused: what can't be read back is never written."""
+    """Serialize a configuration for the znode, and check that replicas will be able to read it back.
+
+    Raises:
+        Malformed: The value is not a valid configuration.
+        Refused: The result is too large for a znode.
+    """
     try:
         data = _JSON_OBJECT.dump_json(dict(value))
     except ValueError as error:
@@ -124,11 +168,31 @@ def encoded(value: Mapping[str, JsonValue]) -> bytes:
     return data
 
 
-# --- the copy in a pod ----------------------------------------------------------------------------------
+# --- The replica in each pod ------------------------------------------------------------------------------
 
 
 class ConfigReplica:
-    """One pod's copy of the configuration. Reading it asks nobody and never blocks."""
+    """One pod's replica of the configuration.
+
+    Call :meth:`start`, and then read ``copy.value`` whenever you need the configuration. Reading sends no
+    request and never blocks. If an invalid value is written to the znode, the replica keeps the last valid
+    one. The replica also reports its state in the ephemeral znode ``/nodes/<name>``.
+
+    Args:
+        client: A connected client. It belongs to the caller, who must close it.
+        name: The pod's name, which must be unique in the cluster.
+        on_apply: Called with each new copy, in order. It must return quickly.
+        on_reject: Called when a value is rejected, just before ``rejected`` is set. It must return quickly.
+        refresh_s: Seconds between the periodic reads that make up for missed watches, with 25% jitter.
+        node: Returns the data for ``/nodes/<name>``. The default reports the zxid of the applied value.
+
+    Attributes:
+        copy: The value that this pod currently holds, with its zxid.
+        applied_at: When ``copy`` was last replaced, by ``time.monotonic()``.
+        rejected: The reason why the newest value was not applied, or None.
+        resets: How many times the replica found that ZooKeeper had lost its history.
+        announce: Call it when the result of ``node`` may have changed, to update ``/nodes/<name>``.
+    """
 
     def __init__(
         self,
@@ -137,34 +201,34 @@ class ConfigReplica:
         *,
         on_apply: Callable[[Copy], None] = lambda copy: None,
         on_reject: Notify = lambda: None,
-        refresh_s: float = RECHECK_S,  # between two reads of the safety net, give or take a quarter
-        # What ``/nodes/<name>`` says: by default, the version applied. ``announce()`` when it changes.
+        refresh_s: float = RECHECK_S,
         node: Callable[[Copy], bytes] = lambda copy: b'{"config_version":%d}' % copy.mzxid,
     ) -> None:
         self._client, self._name = client, name
-        # With each new Copy, in their order; and before ``rejected`` says why not. Both must return quickly.
         self._on_apply, self._on_reject = on_apply, on_reject
-        self._running = True  # from the beginning: a demo gives hear() to a DataWatch of its own
+        self._running = True  # True even before start(), because a demo passes hear() to its own DataWatch
         self._watching: Any = None
         self._refreshing = Reconciler(client, f"{name}: refresh", self.refresh, recheck_s=refresh_s)
         self._announcement = Announcement(client, paths.node(name), lambda: node(self.copy))
         self.announce = self._announcement.wake
-        self.copy = Copy()  # what this pod believes now
-        # When ZooKeeper last answered, and when the copy was last replaced, by the monotonic clock.
+        self.copy = Copy()
         self._heard_at = self.applied_at = time.monotonic()
-        self.rejected: str | None = None  # why the newest value was not applied, if it wasn't
-        self.resets = 0  # how often the store had lost its history
+        self.rejected: str | None = None
+        self.resets = 0
 
     def start(self) -> None:
-        """Begin; returns with the first copy, or without one where ZooKeeper is slow to answer."""
+        """Start following the configuration znode, and wait for the first value.
+
+        If ZooKeeper is slow to respond, this method returns after a few seconds without a value.
+        """
         self._watching = eventlet.spawn(self._watch)
-        with eventlet.Timeout(2 * zk.STEP_S, False):  # a sync, and a read
+        with eventlet.Timeout(2 * zk.STEP_S, False):  # one step for the sync, one for the read
             self._watching.wait()
         self._refreshing.start()
         self._announcement.start()
 
     def stop(self) -> None:
-        """Apply and announce nothing more. The client, and so the znode, is the caller's to end."""
+        """Stop applying and announcing values. ``/nodes/<name>`` stays until the caller closes the client."""
         self._running = False
         self._refreshing.stop()
         self._announcement.stop()
@@ -172,24 +236,39 @@ class ConfigReplica:
 
     @property
     def silent_s(self) -> float:
-        """Seconds since ZooKeeper last answered this copy (kazoo notices a lost connection seconds later)."""
+        """The number of seconds since this replica last heard from ZooKeeper.
+
+        The connection's state is no substitute, because kazoo takes seconds to notice a lost connection.
+        """
         return time.monotonic() - self._heard_at
 
     def _watch(self) -> None:
-        with suppress(*zk.NO_REPLY):  # to start from what is current, not from what a server that lags has
+        with suppress(*zk.NO_REPLY):  # sync first, because the connected server may lag behind
             zk.wait(self._client.sync_async(paths.CONFIG), zk.Deadline(zk.STEP_S))
-        # DataWatch calls hear() at once and on every change, also one that a lost connection hid. Making one
-        # waits until ZooKeeper answers, for as long as that takes: therefore this green thread.
+        # DataWatch calls hear() immediately and after every change, including changes made while the
+        # connection was down. Its constructor blocks until ZooKeeper responds, so this method runs in a green
+        # thread.
         try:
             DataWatch(self._client, paths.CONFIG, self.hear)
         except NoAuthError:
             self.rejected = "an access list keeps us out"
 
     def hear(self, data: bytes | None, stat: Any, event: Any = None) -> bool:
-        """Take what DataWatch brings: apply it if it is newer and valid. Never raises; False: no more."""
+        """Apply a value from ZooKeeper if it is valid and newer than the current copy.
+
+        This is the ``DataWatch`` callback. It never raises an exception.
+
+        Args:
+            data: The znode's data, or None if the znode does not exist.
+            stat: The znode's ``ZnodeStat``, or None if the znode does not exist.
+            event: The watch event, which is ignored.
+
+        Returns:
+            False once the replica is stopped, which tells ``DataWatch`` to stop calling.
+        """
         del event
         self._heard_at = time.monotonic()
-        offered = Copy(stat.mzxid if stat else -1)  # without a znode, the copy stays
+        offered = Copy(stat.mzxid if stat else -1)  # if the znode is missing, the copy is kept
         if self._running and data is not None and newer(self.copy, offered) is offered:
             self._apply(data, stat.mzxid)
         return self._running
@@ -198,7 +277,7 @@ class ConfigReplica:
         try:
             value = parse(data)
         except Malformed as error:
-            if self.rejected != str(error):  # it is offered again by each refresh
+            if self.rejected != str(error):  # every refresh sees the value again, but report it once
                 self._on_reject()
                 log.warning("%s: keeping the last good one: %s", self._name, error)
             self.rejected = str(error)
@@ -207,51 +286,72 @@ class ConfigReplica:
         self.announce()
         try:
             self._on_apply(self.copy)
-        except Exception:  # which would cost the DataWatch this update
+        except Exception:  # an exception must not reach DataWatch, which would miss this update
             log.exception("%s: on_apply failed", self._name)
 
     def refresh(self) -> None:
-        """Read it from our server, and apply it if it is newer. Raises one of zk.NO_REPLY."""
+        """Read the znode from the connected server, and apply its value if it is newer.
+
+        If ZooKeeper has lost its history, the replica accepts the current value despite its lower zxid.
+
+        Raises:
+            One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+        """
         deadline = zk.Deadline(zk.STEP_S)
         data, stat = zk.get(self._client, paths.CONFIG, deadline) or (None, None)
         if stat and stat.mzxid < self.copy.mzxid:
-            # A follower may lag; after sync() it doesn't. If the zxid is still older, the store has lost its
-            # history, and the copy starts anew.
-            told = self.copy.mzxid
+            # A follower may lag behind, but not after sync(). If the zxid is still older then, ZooKeeper has
+            # lost its history, and the replica must start over.
+            held_zxid = self.copy.mzxid
             zk.wait(self._client.sync_async(paths.CONFIG), deadline)
             data, stat = zk.get(self._client, paths.CONFIG, deadline) or (None, None)
-            if stat and stat.mzxid < told:
+            if stat and stat.mzxid < held_zxid:
                 self.resets += 1
-                log.warning("%s: the store was reset (zxid %#x < %#x)", self._name, stat.mzxid, told)
+                log.warning("%s: the store was reset (zxid %#x < %#x)", self._name, stat.mzxid, held_zxid)
                 self.copy = replace(self.copy, mzxid=-1)
         self.hear(data, stat)
 
 
 def current_zxid(client: KazooClient) -> int:
-    """The zxid of the latest published value; -1 before the first one. Raises one of zk.NO_REPLY."""
+    """Return the zxid of the latest published value, or -1 if nothing has been published.
+
+    Raises:
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
     deadline = zk.Deadline(zk.STEP_S)
     zk.wait(client.sync_async(paths.CONFIG), deadline)
     return _read(client, deadline)[2]
 
 
-# --- publishing -----------------------------------------------------------------------------------------
+# --- Publishing -------------------------------------------------------------------------------------------
 
 
 def publish(client: KazooClient, change: Mapping[str, JsonValue], *, timeout_s: float = 5.0) -> Copy:
-    """Merge ``change`` into the configuration; returns what was written, with its zxid.
+    """Merge ``change`` into the configuration without losing a concurrent update.
 
-    A conditional set in a loop: if another publisher was first, it fails its version check; we read again and
-    merge. After a lost connection the znode is read back before anything is sent again.
+    The publisher reads the znode, merges the change, and writes the result with a conditional set. If
+    another publisher wrote in between, the set fails its version check and the loop starts again.
+
+    A set that gets no reply may still have taken effect. The publisher then reads the znode back, and
+    :func:`has_happened` decides whether the set may be sent again.
+
+    Args:
+        client: A connected client.
+        change: The keys to set, for example ``{"chunk_size": 2048}``. Other keys keep their values.
+        timeout_s: The time limit for all attempts together, in seconds.
+
+    Returns:
+        The whole configuration that was written, with its zxid. Replicas may not have applied it yet.
 
     Raises:
-        Malformed: the result would not be a valid configuration; nothing was written.
-        Refused: it is too large for a znode, or ``timeout_s`` seconds passed; nothing was written.
-        InDoubt: a write got no reply in that time, or later writes hide whether ours was among them.
+        Malformed: The result would not be a valid configuration. Nothing was written.
+        Refused: The result is too large for a znode, or the time ran out. Nothing was written.
+        InDoubt: A set got no reply in time, or later writes hide whether it took effect.
     """
     deadline = zk.Deadline(timeout_s)
     message = f"no answer whether {dict(change)} was published: read the configuration, then publish again"
     doubt = InDoubt(message, ask_again=dict(change))
-    # A write that may have happened, or may happen yet: (the znode version that it replaces, its bytes).
+    # A set that got no reply and may still take effect: (the znode version that it replaces, its data).
     unanswered: tuple[int, bytes] | None = None
     while True:
         attempt = unanswered
@@ -263,12 +363,14 @@ def publish(client: KazooClient, change: Mapping[str, JsonValue], *, timeout_s: 
                     return Copy(mzxid, parse(data))
                 if happened is None:
                     raise doubt
-            # If nothing has changed, this is the same write again; if something has, ours never happens.
+            # If the znode is unchanged, this repeats the unanswered set. Otherwise that set can never
+            # succeed.
             attempt = (version, encoded(merged(parse_leniently(data), change)))
             stat = _write(client, *attempt, deadline)
             return Copy(stat.mzxid, parse(attempt[1]))
         except (BadVersionError, NodeExistsError, NoNodeError):
-            # Somebody was first: another publisher, or our own unanswered write, repeated here.
+            # Another write came first. It was another publisher's, or the unanswered set that was just
+            # repeated.
             unanswered = unanswered if unanswered == attempt else None
         except zk.NO_REPLY as error:
             unanswered = attempt
@@ -280,13 +382,17 @@ def publish(client: KazooClient, change: Mapping[str, JsonValue], *, timeout_s: 
 
 
 def publish_first(client: KazooClient, deadline: zk.Deadline) -> None:
-    """Publish :data:`INITIAL` where there is nothing; it replaces nothing. Raises one of zk.NO_REPLY."""
+    """Create the configuration znode with :data:`INITIAL`, unless the znode already exists.
+
+    Raises:
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
     with suppress(NodeExistsError):
         zk.wait(client.create_async(paths.CONFIG, encoded(INITIAL), makepath=True), deadline)
 
 
 def _read(client: KazooClient, deadline: zk.Deadline) -> tuple[bytes, int, int]:
-    """(bytes, znode version, mzxid) of the configuration; version -1 where there is none yet."""
+    """Return the znode's (data, version, mzxid). A missing znode reads as (INITIAL, -1, -1)."""
     found = zk.get(client, paths.CONFIG, deadline)
     return (found[0], found[1].version, found[1].mzxid) if found else (encoded(INITIAL), -1, -1)
 

@@ -1,30 +1,38 @@
-"""Synchronous primary-backup: the user is answered only when two disks have the payload.
+"""This module implements synchronous primary-backup replication.
 
-One transaction (the notes' ``master_synchronous_write`` is :meth:`Primary.submit` here, and their
-``backup_replication_listener`` :meth:`Backup.replicate`):
+The primary acknowledges a write only when two disks have the payload: its own and the backup's. The two
+processes communicate through znodes. One write is called a transaction, and has these steps:
 
-    primary   payload to its own disk, synced
-    primary   create /jobs/<id>             if its epoch is in force, and the backup's seat is there
-    backup    payload to its own disk: temporary file, fsync, rename, fsync of the folder
-    backup    create /jobs/<id>/backup_ack  if the epoch is in force, and only then
-    primary   create /jobs/<id>/outcome     if its epoch is in force. Created once: the one decision
-    primary   answers its user
+    1. primary   Saves the payload to its own disk and syncs it.
+    2. primary   Creates /jobs/<id> with the payload, if its epoch is current and the backup's seat exists.
+    3. backup    Saves the payload to its own disk: temporary file, fsync, rename, fsync of the folder.
+    4. backup    Only then creates /jobs/<id>/backup_ack (the ACK), if the epoch is current.
+    5. primary   Creates /jobs/<id>/outcome, if its epoch is current. The outcome is "committed" after a
+                 valid ACK, and "aborted" after a timeout.
+    6. primary   Responds to its client.
 
-An epoch is a numbered pair: one primary, and its backup or none yet. A new one of either begins a new epoch.
-A seat is a participant's ephemeral znode under ``/election``; who leads is decided there (``app.cluster``).
+An *epoch* is a numbered configuration of one primary and at most one backup. A change of either begins a
+new epoch. A *seat* is a participant's ephemeral znode under ``/election``, where ``app.cluster`` elects
+the primary. A transaction's *record* is the znode ``/jobs/<id>`` with its children.
 
-Invariants:
-    1. "Stored" means that two disks have had the payload: committed needs a valid ACK, and a backup creates
-       one only after its copy is synced (Alsberg & Day, ICSE 1976: two-host resiliency).
-    2. "Not stored" stays true: one create decides the outcome, and a late ACK changes nothing. The record is
-       kept for an hour at least, so a retry finds it.
-    3. If two processes each believe that they lead, ZooKeeper listens to one: it carries out each decision
-       together with a check of ``/epoch``, or not at all (Budhiraja et al. 1993: at most one primary; Liskov
-       & Cowling 2012: the view number).
-A copy is deleted when its transaction is aborted. It may be deleted when ``/jobs/<id>/result`` exists: then
-the payload has been used. Promised: one pod lost at a time loses nothing that was acknowledged.
+The protocol keeps three invariants:
 
-Three files of ``engine`` belong to it: ``transactions`` (the records), ``fencing`` (the epoch) and ``disk``.
+    1. "Stored" means that two disks have had the payload. A commit requires a valid ACK, and the backup
+       creates the ACK only after it has synced its copy (two-host resiliency: Alsberg & Day, ICSE 1976).
+    2. "Not stored" stays true. The outcome znode can be created only once, so a late ACK changes nothing.
+       The record is kept for at least an hour, so that a retry finds it.
+    3. If two processes both believe that they are the primary, only one can decide. ZooKeeper applies each
+       decision atomically with a check of ``/epoch``, which is called fencing (at most one primary:
+       Budhiraja et al. 1993; view numbers: Liskov & Cowling 2012).
+
+As a result, no acknowledged write is lost as long as pods fail one at a time.
+
+A copy on disk is deleted when its transaction is aborted. It may also be deleted once
+``/jobs/<id>/result`` exists, because the payload has then been used.
+
+Start with :meth:`Primary.submit` and :meth:`Backup.replicate`. The course notes call them
+``master_synchronous_write`` and ``backup_replication_listener``. Three modules in ``engine`` support this
+one: ``transactions`` (the records), ``fencing`` (the epoch) and ``disk``.
 """
 
 import logging
@@ -59,75 +67,102 @@ from app.zookeeper.roots import children, make_missing
 
 log = logging.getLogger(__name__)
 
-# The notes' patience with the backup, in seconds.
+# Seconds that the primary waits for the backup's ACK. The course notes use the same value.
 ACK_TIMEOUT_S = 10.0
-# Copies that a backup makes at the same time: one bad or slow payload never holds up the next.
+# The number of copies that a backup makes concurrently, so that a bad or slow payload does not block others.
 _COPIERS = 8
 # Seconds until a backup repeats a copy that failed. The pause doubles up to the second value.
 _RETRY_S, _RETRY_MOST_S = 1.0, 30.0
 
 _NO_BACKUP = "no backup is ready, so two copies can't be promised: nothing was written; try again later"
-# For the log and the pod's card, until the next one that can be.
+# Shown in the log and on the pod's card in the web UI, until a copy succeeds again.
 _NOT_KEPT = "a transaction can't be kept, so it isn't acknowledged"
-# The store will never take a decision there: an access list forbids it, or the record is ephemeral.
+# After these errors an outcome can never be created: an access list forbids it, or the record is ephemeral.
 _FOR_GOOD = (NoAuthError, NoChildrenForEphemeralsError)
 _FETCH_ERRORS: tuple[type[Exception], ...] = (Malformed, OSError, *zk.NO_REPLY)
 
 BackupStep = Literal["drop", "leave", "copy", "copy and acknowledge", "refuse"]
-# Told (what has just happened, transaction's id); must return quickly.
+# A callback that receives (the step just completed, the transaction's id). It must return quickly.
 OnStep = Callable[[str, str], None]
 
 
 def quiet(step: str, job_id: str) -> None:
-    """The default listener of steps: none."""
+    """Do nothing. This is the default ``on_step`` callback."""
 
 
-# --- decisions: pure functions over values --------------------------------------------------------------
+# --- Decisions: pure functions without I/O ----------------------------------------------------------------
 
 
 def is_valid_ack(ack: Ack, epoch: Epoch, digest: Digest) -> bool:
-    """Whether this ACK says that the backup of ``epoch`` has this payload on its disk."""
+    """Return whether ``ack`` shows that the backup of ``epoch`` has the payload with ``digest`` on disk."""
     expected = (epoch.backup, epoch.number, digest.size, digest.sha256)
     return (ack.author, ack.epoch, ack.size, ack.sha256) == expected
 
 
 def takeover_decision(ack: Ack | None, epochs: Iterable[Epoch], digest: Digest) -> Decision:
-    """What a new primary decides: committed only with a valid ACK, of the epoch before or of its own.
+    """Return a new primary's decision on a transaction that it finds undecided.
 
-    Aborting is safe: no user is answered before the outcome exists, and it is created only once.
+    The transaction is committed only if it has a valid ACK. Aborting is always safe, because no client
+    gets a response before the outcome exists, and the outcome is created only once.
+
+    Args:
+        ack: The transaction's ACK, or None if it has none.
+        epochs: The epochs whose ACKs count: the previous epoch and the new primary's own.
+        digest: The digest of the payload in the transaction's record.
     """
     return "committed" if ack and any(is_valid_ack(ack, epoch, digest) for epoch in epochs) else "aborted"
 
 
 def backup_step(outcome: Outcome | None, payload: bytes | None, blanked: bool) -> BackupStep:
-    """What a backup does with a transaction; ``blanked``: its payload was emptied, as only an abort does."""
+    """Return what a backup must do with a transaction.
+
+    Args:
+        outcome: The decision, or None if the transaction is undecided.
+        payload: The payload in the record, or None if the record is gone or nothing needs to be copied.
+        blanked: Whether the record's payload was emptied. Only an abort does that.
+
+    Returns:
+        "drop": Delete the local copy, because the transaction is aborted.
+        "leave": Do nothing.
+        "copy and acknowledge": Save the payload and then create the ACK. The transaction is undecided.
+        "copy": Save the payload. The transaction is already committed.
+        "refuse": Do not save the payload, because it is not the one that was committed.
+    """
     if outcome is not None and outcome.decision == "aborted":
         return "drop"
     if payload is None or (outcome is None and blanked):
-        return "leave"  # a missing record is no reason to drop a copy; a blanked one's outcome is on the way
+        # A missing record is no reason to delete a copy. If the payload is blanked, the outcome will follow.
+        return "leave"
     if outcome is None:
         return "copy and acknowledge"
-    return "copy" if outcome.sha256 == Digest.of(payload).sha256 else "refuse"  # somebody has overwritten it
+    return "copy" if outcome.sha256 == Digest.of(payload).sha256 else "refuse"  # the record was overwritten
 
 
-# --- the primary ----------------------------------------------------------------------------------------
+# --- The primary ------------------------------------------------------------------------------------------
 
 
 class DiskRefused(Refused):
-    """Our own disk can't keep the payload. Nothing was written."""
+    """The primary's own disk cannot store the payload. Nothing was written."""
 
 
 class Primary:
-    """Takes transactions while its epoch is in force.
+    """The primary, which accepts and decides transactions while its epoch is current.
+
+    A new primary must call :meth:`take_over` before it serves :meth:`submit` and :meth:`read`.
+    ``app.cluster.member.Member`` does that when it wins the election.
 
     Args:
-        client: a connected client.
-        disk: where the primary keeps its copies.
-        epoch: the epoch in which it is the primary.
-        ack_timeout_s: how long to wait for the backup's ACK before aborting.
-        on_step: called after each step of a transaction; must return quickly.
-        expire_records: whether to delete the records of old decided transactions. Pass False if a committed
-            record stands for work that is still to be done; the caller then removes the records itself.
+        client: A connected client.
+        disk: Where the primary keeps its copies.
+        epoch: The epoch in which this process is the primary.
+        ack_timeout_s: Seconds to wait for the backup's ACK before aborting.
+        on_step: Called with (step, transaction id) after each step of a transaction. It must return quickly.
+        expire_records: Whether to delete the records of old decided transactions. Pass False if a
+            committed record stands for work that is still to be done. The caller must then remove the
+            records itself.
+
+    Attributes:
+        epoch: The latest known epoch of this primary. It is replaced when the backup changes.
     """
 
     def __init__(
@@ -140,29 +175,38 @@ class Primary:
         on_step: OnStep = quiet,
         expire_records: bool = True,
     ) -> None:
-        # The epoch is another one when the backup changes; the primary in it is always this one.
         self._client, self._disk, self.epoch = client, disk, epoch
         self.ack_timeout_s, self._on_step = ack_timeout_s, on_step
         self._expire_records = expire_records
         self._decisions = 0
-        self._in_doubt: dict[tuple[str, Digest], None] = {}  # attempts that have ended so
+        self._in_doubt: dict[tuple[str, Digest], None] = {}  # submissions that ended in doubt
 
     def submit(self, job_id: str, payload: bytes) -> Outcome:
-        """Store ``payload`` under ``job_id``; returns when two disks have it. The same again is harmless.
+        """Store a payload, and return when both the primary and the backup have it on disk.
+
+        The call is idempotent. Submitting the same id and payload again continues the earlier attempt, or
+        reports its outcome.
+
+        Args:
+            job_id: The transaction's id. Use a new id for each request, and the same id for its retries.
+            payload: The data to store. It must fit into a znode.
+
+        Returns:
+            The transaction's outcome, whose decision is "committed".
 
         Raises:
-            NoBackup: no backup is alive and up to date. Nothing was written.
-            Fenced: another has taken over. Nothing was written.
-            Aborted: the ACK didn't come in time, and that was made the decision: not stored, for good.
-            IdConflict: the id already belongs to another payload.
-            Refused: the payload is too large for a znode, or this primary's disk can't keep it.
-            InDoubt: nobody here can know yet. ``ask_again`` is the id: submitting again finds the record.
+            NoBackup: No backup is alive and up to date. Nothing was written.
+            Fenced: Another primary has taken over. Nothing was written.
+            Aborted: The transaction was aborted because no ACK arrived in time. It will never be stored.
+            IdConflict: The id already belongs to another payload.
+            Refused: The payload is too large for a znode, or this primary's disk cannot store it.
+            InDoubt: The outcome is not known yet. Submit again with the same id, which is in ``ask_again``.
         """
         zk.check_size(payload, "a payload")
         digest = Digest.of(payload)
         try:
             with in_doubt_without_reply(job_id):
-                # In turns: of two submissions of one id neither drops a copy that the other has published.
+                # Without the lock, a concurrent submission of this id could delete a copy that is published.
                 with self._disk.locks.hold(job_id):
                     outcome = self._begin(job_id, payload, digest)
                 if outcome is None:  # undecided: published now, or by an earlier attempt
@@ -177,7 +221,7 @@ class Primary:
         return outcome
 
     def _begin(self, job_id: str, payload: bytes, digest: Digest) -> Outcome | None:
-        """Our own copy, synced, then the record. Returns the outcome if it was decided before."""
+        """Save the primary's copy and then publish the record. Return the outcome if one already exists."""
         copy_is_new = False
         try:
             if self.epoch.backup is None:
@@ -185,13 +229,13 @@ class Primary:
             copy_is_new = self._save(job_id, payload)
             self._publish(job_id, payload)
         except Refused as refusal:
-            # An earlier attempt may have left a record: then that counts, and else the refusal.
+            # If an earlier attempt left a record, that record decides the result instead of this refusal.
             return self._recorded(job_id, digest, refusal, copy_is_new)
         self._on_step("published", job_id)
         return None
 
     def _save(self, job_id: str, payload: bytes) -> bool:
-        """False if the copy was there."""
+        """Save and sync the primary's copy. Return False if the copy already existed."""
         try:
             is_new: bool = tpool.execute(self._disk.save, job_id, payload)
         except (OSError, PayloadUnavailable) as error:
@@ -201,12 +245,19 @@ class Primary:
         return is_new
 
     def _publish(self, job_id: str, payload: bytes) -> None:
-        """Create the record, once: in our epoch (or Fenced), and while the backup is there (or Refused)."""
+        """Create the transaction's record, which tells the backup to copy the payload.
+
+        Raises:
+            Fenced: Another primary has taken over.
+            NoBackup: The backup's seat is gone.
+            Refused: ZooKeeper rejected the record, for example because the id was used before.
+        """
         deadline = zk.Deadline(zk.STEP_S)
 
         def build(transaction: Any) -> None:
-            transaction.check(paths.seat(self.epoch.backup_seat), -1)  # no backup: no such seat
-            # It fails if this id has ended: ZooKeeper has no check for absence.
+            transaction.check(paths.seat(self.epoch.backup_seat), -1)  # fails if the backup is gone
+            # ZooKeeper cannot check that a znode is absent. Creating and deleting it has the same effect: the
+            # transaction fails if this id has already ended.
             transaction.create(paths.ended(job_id), b"")
             transaction.delete(paths.ended(job_id))
             transaction.create(paths.job(job_id), payload)
@@ -214,19 +265,22 @@ class Primary:
         try:
             zk.insist(self._client, lambda: self.commit(build, deadline), deadline)
         except zk.TransactionFailed as failed:
-            if failed.index == 0:  # of what build adds: the seat
+            if failed.index == 0:  # the first operation of build(), which checks the backup's seat
                 raise NoBackup(_NO_BACKUP) from failed
             raise Refused(f"the store turned it down: {failed.cause!r}") from failed
 
     def _recorded(self, job_id: str, digest: Digest, refusal: Refused, copy_is_new: bool) -> Outcome | None:
-        """What an earlier attempt of this request has come to: None while it is undecided.
+        """Look for an earlier attempt of a refused request, and return its outcome (None if undecided).
 
-        Raises ``refusal`` if there was none, IdConflict if the id belongs to another payload; or InDoubt, if
-        it is undecided and our disk has no copy.
+        Raises:
+            Refused: There was no earlier attempt, so ``refusal`` is raised.
+            IdConflict: The id belongs to another payload.
+            InDoubt: The earlier attempt is undecided, and this primary's disk cannot store the payload.
         """
         deadline = zk.Deadline(zk.STEP_S)
         zk.wait(self._client.sync_async(paths.JOBS), deadline)
-        # In this order: an aborted payload is blanked together with its outcome.
+        # Read the payload first. An abort empties it and creates the outcome atomically, so an emptied
+        # payload is never seen without its outcome.
         found = zk.get(self._client, paths.job(job_id), deadline)
         outcome = read_outcome(self._client, job_id, deadline)
         known = outcome or (Digest.of(found[0]) if found else None)
@@ -244,47 +298,49 @@ class Primary:
         return outcome
 
     def _await_ack(self, job_id: str, digest: Digest) -> Ack | None:
-        """The backup's valid ACK, or None when our patience ends. A watch wakes us."""
-        patience = zk.Deadline(self.ack_timeout_s)
+        """Wait on a watch for the backup's valid ACK. Return the ACK, or None after the timeout."""
+        ack_deadline = zk.Deadline(self.ack_timeout_s)
         changed: Any = queue.LightQueue()
-        while not patience.passed:
+        while not ack_deadline.passed:
             try:
-                # Both asked at once, to save a round trip.
-                there = self._client.exists_async(paths.backup_ack(job_id), watch=changed.put)
-                ack = read_ack(self._client, job_id, patience)
-                if ack is not None and ack.epoch > self.epoch.number:  # ours, too, if only the backup is new
+                # Send both requests together to save a round trip.
+                ack_exists = self._client.exists_async(paths.backup_ack(job_id), watch=changed.put)
+                ack = read_ack(self._client, job_id, ack_deadline)
+                if ack is not None and ack.epoch > self.epoch.number:  # the backup may have changed
                     self._go_on_after(self.epoch)
                 if ack is not None and is_valid_ack(ack, self.epoch, digest):
                     self._on_step("ACK received", job_id)
                     return ack
-                if zk.wait(there, patience):
+                if zk.wait(ack_exists, ack_deadline):
                     log.warning("%s: an ACK that is not valid: %s", job_id, ack or "it can't be read")
-                changed.get(timeout=patience.left_s)
+                changed.get(timeout=ack_deadline.left_s)
             except queue.Empty:
                 break
             except zk.NO_REPLY:
-                zk.wait_connected(self._client, patience)
+                zk.wait_connected(self._client, ack_deadline)
         return None
 
     def _decide(self, job_id: str, digest: Digest, decision: Decision) -> Outcome:
-        """Create the outcome, unless there is one: then that is the decision, and this returns it.
+        """Create the outcome znode and return the outcome. If an outcome already exists, return that one.
 
-        Raises InDoubt if another leads now and has not decided yet, or one of zk.NO_REPLY.
+        Raises:
+            InDoubt: Another primary has taken over and has not decided yet.
+            One of ``zk.NO_REPLY``: ZooKeeper did not reply.
         """
         deadline = zk.Deadline(zk.STEP_S)
         outcome: Outcome
 
         def build(transaction: Any) -> None:
             nonlocal outcome
-            outcome = Outcome.of(decision, self.epoch, digest)  # of the epoch that is checked with it
+            outcome = Outcome.of(decision, self.epoch, digest)  # the epoch that commit() checks
             transaction.create(paths.outcome(job_id), outcome.to_bytes())
             if decision == "aborted":
-                transaction.set_data(paths.job(job_id), b"")  # the record stays, and needs no payload
+                transaction.set_data(paths.job(job_id), b"")  # keep the record, but free its payload
 
         try:
             zk.insist(self._client, lambda: self.commit(build, deadline), deadline)
         except (Fenced, zk.TransactionFailed) as failed:
-            # Somebody has decided: a new primary, or an attempt of ours whose reply was lost. That stands.
+            # An outcome may exist, from a new primary or from an attempt whose reply was lost. It is final.
             decided = zk.insist(self._client, lambda: read_outcome(self._client, job_id, deadline), deadline)
             if decided is None:
                 ended = f"{job_id} was published, then epoch {self.epoch.number} ended"
@@ -302,13 +358,26 @@ class Primary:
         except OSError as error:
             log.error("the copy of %s can't be dropped: %s", job_id, error)
 
-    # -- the fence --
+    # -- Fencing --
 
     def commit(self, build: Callable[[Any], object], deadline: zk.Deadline) -> list[Any]:
-        """Commit what ``build`` adds to a transaction, if our epoch is in force; returns its results.
+        """Run a ZooKeeper transaction that takes effect only if this primary's epoch is current.
 
-        With nothing added, the store orders it after every decision of an earlier epoch.
-        Raises Fenced, zk.TransactionFailed (with the index among what was added) or one of zk.NO_REPLY.
+        If the epoch changed only because the backup changed, the transaction is built and sent again in
+        the new epoch. An empty transaction is useful too: ZooKeeper orders it after every decision of an
+        earlier epoch.
+
+        Args:
+            build: Adds operations to the kazoo transaction that it is given. It may be called more than once.
+            deadline: When to stop waiting for a reply.
+
+        Returns:
+            The results of the operations that ``build`` added.
+
+        Raises:
+            Fenced: Another primary has taken over.
+            zk.TransactionFailed: An operation failed. ``index`` counts only the operations of ``build``.
+            One of ``zk.NO_REPLY``: ZooKeeper did not reply.
         """
         while True:
             epoch = self.epoch
@@ -326,9 +395,11 @@ class Primary:
                     raise Fenced(f"{over}: another leads now, and the store listens to it alone") from failed
 
     def _go_on_after(self, over: Epoch) -> bool:
-        """Go on in the next epoch, if it is ours, too: only the backup has changed. False if it isn't.
+        """Adopt the current epoch if this process is still its primary.
 
-        The seat tells: one session holds it, and no other writes it into ``/epoch``.
+        Return True if that epoch differs from ``over``, and False if it is the same or another primary has
+        taken over. The seat identifies the primary, because only one session holds a seat and no other
+        session writes that seat into ``/epoch``.
         """
         found = zk.get(self._client, paths.EPOCH, zk.Deadline(zk.STEP_S))
         current = Epoch.from_znode(found[0], found[1].version) if found else None
@@ -337,14 +408,19 @@ class Primary:
         self.epoch = current
         return current != over
 
-    # -- reading --
+    # -- Reading --
 
     def read(self, job_id: str) -> bytes | None:
-        """A committed payload, byte for byte from this primary's own disk; None if there is no such one.
+        """Return a committed payload from this primary's own disk.
+
+        The read checks the epoch first, because a deposed primary may have missed later decisions.
+
+        Returns:
+            The payload, or None if the transaction is unknown, undecided or aborted.
 
         Raises:
-            Fenced: another has taken over, and may have decided what we don't know of.
-            InDoubt: ZooKeeper didn't answer, or our copy is damaged or missing.
+            Fenced: Another primary has taken over.
+            InDoubt: ZooKeeper did not reply, or this primary's copy is damaged or missing.
         """
         with in_doubt_without_reply(job_id):
             self.commit(lambda nothing_more: None, zk.Deadline(zk.STEP_S))
@@ -357,25 +433,34 @@ class Primary:
             raise InDoubt(message, ask_again=job_id)
         return payload
 
-    # -- taking over --
+    # -- Taking over --
 
     def take_over(self, previous: Epoch) -> list[str]:
-        """Settle what ``previous`` left undecided, and fetch what we lack, before we serve.
+        """Recover the transactions of the previous primary. Call this before serving any request.
 
-        Returns the ids of committed transactions whose payload is on no disk within reach.
+        Each undecided transaction is decided by :func:`takeover_decision`. Copies of aborted payloads are
+        deleted, and committed payloads that this disk lacks are copied to it.
+
+        Args:
+            previous: The epoch that this primary ended by taking over.
+
+        Returns:
+            The ids of the transactions that could not be recovered. Either the payload is committed but is on
+            no reachable disk, or the record cannot be read or decided.
 
         Raises:
-            InDoubt: ZooKeeper stopped answering, or another leads by now.
-            OSError: our disk can't keep what we lack.
+            InDoubt: ZooKeeper stopped replying, or another primary has taken over in the meantime.
+            OSError: This primary's disk cannot store a missing payload.
         """
         lost = []
-        patience = zk.Deadline(zk.STEP_S)
+        lock_deadline = zk.Deadline(zk.STEP_S)
         try:
             for job_id in unfinished(self._client):
                 settled = False
                 try:
-                    # As a backup we may still be copying it, from a volume that hangs.
-                    with self._disk.locks.hold(job_id, patience.left_s):
+                    # This process may still be copying the payload as the former backup, from a volume that
+                    # hangs. The wait for the lock is therefore limited.
+                    with self._disk.locks.hold(job_id, lock_deadline.left_s):
                         settled = self._settle(job_id, previous)
                 except Malformed:
                     log.exception("%s can't be settled", job_id)
@@ -392,7 +477,10 @@ class Primary:
         return lost
 
     def _settle(self, job_id: str, previous: Epoch) -> bool:
-        """Decide one transaction if need be, and have its copy if it stays: False if no copy is left."""
+        """Decide a transaction if it is undecided, and save or delete the local copy accordingly.
+
+        Return False if the transaction is committed but its payload is unavailable.
+        """
         deadline = zk.Deadline(zk.STEP_S)
         outcome = read_outcome(self._client, job_id, deadline)
         if outcome is not None and outcome.decision == "aborted":
@@ -402,11 +490,11 @@ class Primary:
             return True
         found = zk.get(self._client, paths.job(job_id), deadline)
         if found is None:
-            return True  # forgotten since it was listed
+            return True  # the record was deleted after it was listed
         digest = Digest.of(found[0])
         if outcome is None:
             ack = read_ack(self._client, job_id, deadline)
-            # Kept before it is committed: aborting what can't be kept is safe.
+            # Save the copy before committing. If it cannot be saved, aborting is still safe.
             if ack is not None and not self._keep(job_id, found[0]):
                 ack = None
             decision = takeover_decision(ack, (previous, self.epoch), digest)
@@ -421,7 +509,7 @@ class Primary:
         return self._keep(job_id, found[0])
 
     def _keep(self, job_id: str, payload: bytes) -> bool:
-        """Have the copy, synced; False if what it stands for is nowhere to be had. Raises OSError."""
+        """Save and sync a copy. Return False if the data that it refers to is unavailable. Raises OSError."""
         try:
             tpool.execute(self._disk.save, job_id, payload)
         except PayloadUnavailable as error:
@@ -433,7 +521,7 @@ class Primary:
         """Try again to copy the committed payloads that :meth:`take_over` could not get.
 
         Args:
-            job_ids: the transactions whose copies are missing.
+            job_ids: The transactions whose copies are missing.
 
         Returns:
             The transactions whose copies are still missing.
@@ -454,14 +542,17 @@ class Primary:
             log.info("%s is still missing: %r", job_id, error)
             return False
 
-    # -- what ended in doubt --
+    # -- Cleaning up transactions that ended in doubt --
 
     def drop_the_aborted(self) -> None:
-        """Drop our copies of what ended in doubt and is known as aborted by now: nobody may ask again.
+        """Delete the local copies of transactions that ended in doubt and have since been aborted.
 
-        Raises one of zk.NO_REPLY; then it is to be called again.
+        A retry would delete such a copy too, but the client may never retry.
+
+        Raises:
+            One of ``zk.NO_REPLY``: ZooKeeper did not reply. Call this method again.
         """
-        if self._in_doubt:  # our server may lag behind what we had no reply to
+        if self._in_doubt:  # the connected server may not have seen the unanswered requests yet
             zk.wait(self._client.sync_async(paths.JOBS), zk.Deadline(zk.STEP_S))
         for job_id, digest in list(self._in_doubt):
             with self._disk.locks.hold(job_id):
@@ -469,7 +560,10 @@ class Primary:
                     self._in_doubt.pop((job_id, digest), None)
 
     def _drop_if_aborted(self, job_id: str, digest: Digest) -> bool:
-        """False while that is open: who asks again, or takes over, decides it."""
+        """Delete the copy if the transaction is aborted. Return False while it is undecided.
+
+        A retry or a new primary will decide it.
+        """
         deadline = zk.Deadline(zk.STEP_S)
         try:
             outcome = read_outcome(self._client, job_id, deadline)
@@ -483,16 +577,25 @@ class Primary:
         return True
 
 
-# --- the backup -----------------------------------------------------------------------------------------
+# --- The backup -------------------------------------------------------------------------------------------
 
 
 class Backup:
-    """Copies every transaction to its own disk, and acknowledges it only then.
+    """The backup, which copies each transaction to its own disk and only then acknowledges it.
 
-    It follows ``/jobs`` by a watch, and takes each transaction by itself: when it is new, and when it is
-    decided.
+    After :meth:`start`, the backup watches ``/jobs``. It handles each transaction independently, once when
+    the transaction appears and again when it is decided. kazoo fires all watches when the connection is
+    lost, so undecided transactions are also handled again after a reconnect.
 
-    kazoo calls every watch when the connection is lost, so what is undecided is copied again after it.
+    Args:
+        client: A connected client.
+        disk: Where the backup keeps its copies.
+        epoch: The epoch in which this process is the backup. It cannot acknowledge after that epoch ends.
+        name: The backup's name, which its ACKs carry. The primary compares it with ``epoch.backup``.
+        on_step: Called with (step, transaction id) after each step of a transaction. It must return quickly.
+
+    Attributes:
+        wait: Call it to block until all copies in progress have finished.
     """
 
     def __init__(
@@ -503,18 +606,21 @@ class Backup:
         self._seen: set[str] = set()
         self._retrying: set[str] = set()  # the transactions for which a retry is scheduled
         self._copiers = eventlet.GreenPool(_COPIERS)
-        self.wait = self._copiers.waitall  # until all copies that are under way have ended
+        self.wait = self._copiers.waitall
         self._running = False
         self._troubles = troubles_of(client)
         self._reconciler = Reconciler(client, f"{name}: {paths.JOBS}", self._look_for_new)
 
     def start(self) -> None:
-        """Begin by looking through all of it once: a restart finds what it missed."""
+        """Start watching ``/jobs``. The first pass covers all transactions, so a restart misses none."""
         self._running = True
         self._reconciler.start()
 
     def stop(self) -> None:
-        """Look for nothing new. A copy in the making is finished, in its turn: no thread can be stopped."""
+        """Stop watching ``/jobs``.
+
+        A copy in progress finishes while holding its lock, because its thread cannot be stopped.
+        """
         self._running = False
         self._reconciler.stop()
         self._troubles.over(_NOT_KEPT)
@@ -523,7 +629,13 @@ class Backup:
         self.replicate(children(self._client, paths.JOBS, zk.Deadline(zk.STEP_S), self._reconciler.wake))
 
     def replicate(self, children: list[str]) -> None:
-        """Copy and acknowledge what is new among the ids in ``children``; returns before that is done."""
+        """Start copying and acknowledging the transactions that this backup has not seen yet.
+
+        The work runs in the background. Call ``wait`` to block until it is done.
+
+        Args:
+            children: The ids of all transactions, which are the children of ``/jobs``.
+        """
         self._seen.intersection_update(children)
         for job_id in paths.usable(children):
             if job_id not in self._seen:
@@ -559,12 +671,13 @@ class Backup:
             eventlet.spawn_after(later(_RETRY_S, failures, _RETRY_MOST_S), retry)
 
     def _copy(self, job_id: str, *, acknowledge: bool) -> None:
-        """Take the step that is due; ``acknowledge`` is False while we catch up, before we are the backup.
+        """Carry out the step that :func:`backup_step` chooses for one transaction.
 
-        Raises one of zk.NO_REPLY, Malformed, OSError or PayloadUnavailable.
+        ``acknowledge`` is False during :meth:`catch_up`, when this process is not the backup yet. Raises
+        Malformed, OSError, PayloadUnavailable or one of ``zk.NO_REPLY``.
         """
         deadline = zk.Deadline(zk.STEP_S)
-        # Under the lock, or "aborted" could be overtaken by the copy that it is to drop.
+        # Without the lock, a slow save could finish after the abort that should have deleted its copy.
         with self._disk.locks.hold(job_id):
             outcome, payload, blanked = self._read_transaction(job_id, deadline, watch=acknowledge)
             step = backup_step(outcome, payload, blanked)
@@ -582,15 +695,15 @@ class Backup:
     def _read_transaction(
         self, job_id: str, deadline: zk.Deadline, *, watch: bool
     ) -> tuple[Outcome | None, bytes | None, bool]:
-        """A transaction's (outcome, payload, whether the payload has been blanked).
+        """Return a transaction's (outcome, payload, whether the payload was emptied).
 
-        There is no payload where the record is gone, or where nothing is left to copy. ``watch``: what is
-        undecided is copied again when it is decided.
+        The payload is None if the record is gone or nothing needs to be copied. With ``watch``, an
+        undecided transaction is handled again when it is decided.
         """
-        # Both asked at once, to save a round trip; a megabyte that is here already isn't asked for again.
-        got = None if self._disk.may_hold(job_id) else self._client.get_async(paths.job(job_id))
-        heard = partial(self._copy_again, job_id) if watch else None
-        decided = self._client.exists_async(paths.outcome(job_id), watch=heard)
+        # Send both requests together to save a round trip. Skip the payload if it may be on disk already.
+        payload_request = None if self._disk.may_hold(job_id) else self._client.get_async(paths.job(job_id))
+        on_decided = partial(self._copy_again, job_id) if watch else None
+        decided = self._client.exists_async(paths.outcome(job_id), watch=on_decided)
         outcome = read_outcome(self._client, job_id, deadline) if zk.wait(decided, deadline) else None
         if outcome is not None and (
             outcome.decision == "aborted"
@@ -599,18 +712,18 @@ class Backup:
         ):
             return outcome, None, False
         try:
-            payload, stat = zk.wait(got or self._client.get_async(paths.job(job_id)), deadline)
+            payload, stat = zk.wait(payload_request or self._client.get_async(paths.job(job_id)), deadline)
         except NoNodeError:
             return outcome, None, False
         return outcome, payload, stat.version > 0
 
     def _copy_again(self, job_id: str, event: WatchedEvent) -> None:
-        """It has been decided. A watch calls this, so it must not wait for a free copier."""
-        if self._running and event.type != EventType.DELETED:  # then it is over, or it is forgotten
+        """Handle a transaction again. This is a watch callback, so it must not wait for a free copier."""
+        if self._running and event.type != EventType.DELETED:  # deleted: the transaction ended or expired
             eventlet.spawn_n(self._copiers.spawn_n, self._try_to_copy, job_id)
 
     def _acknowledge(self, job_id: str, digest: Digest, deadline: zk.Deadline) -> None:
-        """Create the ACK, or replace one that isn't ours: one left by an older backup, or a forged one."""
+        """Create the ACK. If an earlier backup's ACK or a forged one is there, replace it."""
         ack, path = Ack.by(self._name, self.epoch, digest), paths.backup_ack(job_id)
         for replace in (False, True):
             acknowledging = self.epoch.guard(self._client.transaction())
@@ -625,16 +738,23 @@ class Backup:
             except zk.TransactionFailed as failed:
                 if failed.index == 0 or not isinstance(failed.cause, NodeExistsError):
                     log.info("%s: no ACK for %s: %s", self._name, job_id, failed)
-                    return  # the epoch's check: it is over; or the transaction is forgotten
+                    return  # the epoch is over, or the transaction's record was deleted
             if read_ack(self._client, job_id, deadline) == ack:
                 return
 
     def catch_up(self) -> list[str]:
-        """Copy everything that is not aborted, and return when it is on disk; acknowledge nothing.
+        """Copy every unfinished transaction that is not aborted, and return when the copies are on disk.
 
-        Complete if our epoch has no backup yet: then nothing new can be published meanwhile; but for the
-        transactions that this returns, whose payload isn't to be had now. Raises OSError (this isn't
-        complete), or one of zk.NO_REPLY.
+        A candidate calls this before it becomes the backup, so nothing is acknowledged. If the epoch has
+        no backup, no transaction can be published in the meantime. The disk is then up to date, except for
+        the transactions that are returned.
+
+        Returns:
+            The ids of the transactions whose data is currently unavailable.
+
+        Raises:
+            OSError: The disk failed, so the copies are incomplete.
+            One of ``zk.NO_REPLY``: ZooKeeper did not reply.
         """
         missing = []
         for job_id in unfinished(self._client):

@@ -1,22 +1,39 @@
-"""A replicated register: Gifford's quorums (SOSP 1979), N replicas, W to write, R to read.
+"""This module implements a replicated register with Gifford's quorums (SOSP 1979).
 
-Invariants, each with its rule below:
-    1. any R replicas include one that acknowledged the newest completed write: R + W > N (``Quorum``);
-    2. a replica never replaces a version by an older one: it has what it acknowledged, or newer (``adopts``);
-    3. one version names one value: each write has an id of its own (``next_version``);
-    4. before a read returns a value, W replicas hold it or a newer one (``needs_write_back``).
-Together they make the register linearizable for any number of clients (Attiya, Bar-Noy & Dolev, JACM 1995,
-"ABD"; several writers: Lynch & Shvartsman, FTCS 1997), and available while max(R, W) hosts live.
+A register holds one value, which clients read and write. The value is kept on N replicas. A write must be
+acknowledged by W replicas, and a read must hear from R replicas. Start with :class:`Register`.
 
-A version is (counter, write's id), compared in this order. It is not the znode's own version: that counts the
-writes to *this replica*. The id is not the client's name: a write in doubt and the same client's next write
-could share a version with two values. Gifford also asks for 2W > N, so that two writers meet and choose
-different numbers; ours differ by their ids, and every replica lets the larger one win.
+Both operations have two phases:
 
-A replica is a znode that is *served only while its host lives* (``engine/replicas.py``): a dead host takes
-its replica offline and leaves the data behind, as a disk would. A replica whose znode is gone has lost its
-data and doesn't vote. We don't rebuild it: suppose that replica 1 acknowledges a value, loses it, and is
-refilled from 3, 4 and 5, which don't have it yet. The writer counts 1, 2 and 3; only 2 and 3 hold the value.
+    query       Ask replicas which version and value they hold, and find the newest.
+    propagate   Store a value on W replicas. A write stores its value under the next version. A read
+                stores the newest value that it found (the write-back), unless W replicas have it already.
+
+The protocol keeps four invariants. The name in parentheses is the code that enforces each of them.
+
+    1. Any R replicas include one that acknowledged the newest completed write, because R + W > N
+       (``Quorum``).
+    2. A replica never replaces its version with an older one. It therefore holds the version that it
+       acknowledged, or a newer one (``adopts``).
+    3. A version identifies exactly one value, because each write has a unique id (``next_version``).
+    4. Before a read returns a value, W replicas hold that value or a newer one (``needs_write_back``).
+
+Together the invariants make the register linearizable for any number of clients: every operation appears
+to take effect at one instant between its call and its response. The register is available while max(R, W)
+replica hosts are alive. This is the "ABD" algorithm (Attiya, Bar-Noy & Dolev, JACM 1995), extended to
+several writers (Lynch & Shvartsman, FTCS 1997).
+
+A version is the pair (counter, write id), compared in that order. The znode's own version would not work,
+because it counts only the writes that reached one replica. The client's name would not work as the id,
+because a write in doubt and the same client's next write could then give one version to two values.
+Gifford also requires 2W > N, so that two writers share a replica and choose different numbers. That is not
+needed here: concurrent writes differ in their ids, and every replica keeps the greater version.
+
+A replica is a znode that is served only while its host is alive (see ``engine/replicas.py``). When the
+host dies, the replica goes offline and keeps its data, as a disk would. A replica whose znode was deleted
+has lost its data and does not vote. It is not rebuilt, because rebuilding is unsafe. Suppose that replica
+1 acknowledges a value, loses it, and is refilled from replicas 3, 4 and 5, which do not have the value
+yet. The writer then counts acknowledgements from 1, 2 and 3, although only 2 and 3 hold the value.
 """
 
 import random
@@ -37,14 +54,21 @@ from app.zookeeper import client as zk
 N, W, R = 5, 3, 3
 
 
-# --- decisions: pure functions over values --------------------------------------------------------------
+# --- Decisions: pure functions without I/O ----------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Quorum:
-    """N replicas, W acknowledgements for a write, R answers for a read.
+    """The sizes of a quorum system: N, W and R.
 
-    Raises BadSettingError for R + W <= N, with which a read may miss the last write; unless it is ``weak``.
+    Attributes:
+        n: The number of replicas.
+        w: The number of replicas that must acknowledge a write.
+        r: The number of replicas that must respond to a read.
+        weak: Whether to allow R + W <= N. With such sizes a read can miss the last write.
+
+    Raises:
+        BadSettingError: R or W is not between 1 and N, or R + W <= N and ``weak`` is False.
     """
 
     n: int = N
@@ -63,48 +87,111 @@ class Quorum:
 
 
 def newest(answers: Iterable[Versioned]) -> Versioned:
-    """The answer with the greatest version: from R replicas, at least as new as the last completed write."""
+    """Return the response that has the greatest version.
+
+    If the responses come from R replicas, the result is at least as new as the last completed write.
+    """
     return max(answers, key=lambda held: held.version)
 
 
 def next_version(answers: Iterable[Versioned], write_id: str) -> Version:
-    """A version above all that R replicas hold, hence above every completed write."""
+    """Return the version for a new write.
+
+    The version is greater than every version in ``answers``, and so greater than that of every completed
+    write.
+
+    Args:
+        answers: The responses of at least R replicas.
+        write_id: An id that no other write uses. It orders concurrent writes that choose the same counter.
+    """
     return Version(newest(answers).version.counter + 1, write_id)
 
 
 def adopts(held: Version, offered: Version) -> bool:
-    """Whether a replica replaces what it holds: only by something newer. If not, it acknowledges as it is."""
+    """Return whether a replica that holds version ``held`` must replace it with ``offered``.
+
+    A replica adopts only a newer version. Otherwise it keeps its value and still acknowledges the write.
+    """
     return offered > held
 
 
 def holders(answers: Mapping[int, Versioned], version: Version) -> set[int]:
-    """The replicas that hold something at least as new as ``version``."""
+    """Return the indexes of the replicas in ``answers`` that hold ``version`` or a newer one."""
     return {index for index, held in answers.items() if held.version >= version}
 
 
 def needs_write_back(answers: Mapping[int, Versioned], quorum: Quorum) -> bool:
-    """Whether the newest value must be stored at W replicas before it may be returned.
+    """Return whether a read must store the newest value on W replicas before it returns that value.
 
-    If fewer than W hold it, its write may be incomplete: a later read could miss it and return the older
-    value, so time would run backwards ("new-old inversion"; the second phase of ABD's read). With R < W that
-    is always so: a small R makes reads no cheaper here.
+    If fewer than W replicas are known to hold the value, its write may be incomplete. A later read could
+    then miss the value and return an older one. This is called a new-old inversion, and the second phase
+    of ABD's read prevents it. With R < W every read needs the write-back, so a small R does not make reads
+    cheaper.
+
+    Args:
+        answers: The responses to the read's query, by replica index.
+        quorum: The register's sizes.
     """
     return len(holders(answers, newest(answers.values()).version)) < quorum.w
 
 
-# --- the register: two phases, query and propagate, each ends with its quorum ---------------------------
+# --- The register: a query phase and a propagate phase, each waiting for a quorum -------------------------
 
 T = TypeVar("T")
 
-# After this many seconds without a reply the rest are asked too. Some ten times a usual reply, so that it
-# costs nothing while all is well.
+# Seconds without a reply after which the remaining replicas are asked too (a hedged request). This is about
+# ten times the usual latency, so it costs nothing while all replicas are healthy.
 _HEDGE_S = 0.05
-# Green threads that may wait for replies at once; each ends at its call's deadline, so few ever do.
+# The limit on green threads that wait for replies. Each ends at its operation's deadline, so few ever wait.
 _MOST_WAITING = 10_000
 
 
 class Register:
-    """One client's view of a replicated value."""
+    """A client of one replicated value, with linearizable reads and writes.
+
+    The value is stored on the replicas and not in this object. Any number of clients can use the same
+    value at the same time, each through its own ``Register``.
+
+    Call :meth:`create` before the first read or write of an object, and :meth:`close` when you are done.
+    Reads and writes need max(R, W) replicas whose hosts are alive. Workers host replicas, and so does
+    ``app.consistency.engine.replicas.ReplicaHost``. If nothing hosts them, use
+    ``app.demo.by_hand.register``, which yields a ``Register`` and hosts its replicas.
+
+    An operation has one of three outcomes:
+
+    - It returns. The operation took effect.
+    - It raises ``Refused``, usually the subclass ``TooFewReplicas``. Nothing was changed.
+    - It raises ``InDoubt``. The operation may have taken effect, or may take effect later.
+
+    Example:
+        With ``client`` from ``app.zookeeper.client.connect``, and with live replica hosts::
+
+            from app.consistency.engine.replicas import Replicas
+            from app.consistency.quorum import Quorum, Register
+            from app.errors import InDoubt
+
+            register = Register(Replicas("greeting", [client] * 5), Quorum(n=5, w=3, r=3))
+            register.create()
+            try:
+                register.write(b"hello")
+            except InDoubt as error:
+                register.roll_forward(error.ask_again)  # finish the same write
+            print(register.read().value)  # b'hello'
+            register.close()
+
+    Args:
+        replicas: Access to the object's N replicas, which are numbered from 1.
+        quorum: N, W and R. All clients of one object should use the same sizes.
+        timeout_s: The longest time that one operation may take, in seconds.
+        choose: The random generator that picks the replicas to query. Pass a seeded one to repeat a run.
+        on_ack: Called with (version, replica index) when a replica acknowledges that it holds this version
+            or a newer one. It may block.
+        on_answer: Called with (replica index, versioned value) for each response in the query phase. It
+            must return quickly.
+
+    Raises:
+        BadSettingError: The number of replicas is not ``quorum.n``.
+    """
 
     def __init__(
         self,
@@ -120,24 +207,40 @@ class Register:
             raise BadSettingError(f"{len(replicas)} replicas can be reached, but n={quorum.n}")
         self._replicas = replicas
         self._quorum = quorum
-        self._timeout_s = timeout_s  # the longest that one read or write may take
-        self._on_ack = on_ack  # with (version, replica) when one holds this or a newer one; may block
-        self._on_answer = on_answer  # with (replica, what it holds) in the first phase; must return quickly
-        self._choose = choose or random.Random()  # of replicas; given, to repeat a run
-        self._owed = dict.fromkeys(range(1, quorum.n + 1), 0)  # replica -> replies that have yet to come
-        # The threads may outlive a call: a slow replica's reply, which no call waits for any more.
+        self._timeout_s = timeout_s
+        self._on_ack = on_ack
+        self._on_answer = on_answer
+        self._choose = choose or random.Random()
+        self._owed = dict.fromkeys(range(1, quorum.n + 1), 0)  # replica index -> pending replies
+        # A thread can outlive its operation, because an operation does not wait for the slowest replicas.
         self._asking = eventlet.GreenPool(_MOST_WAITING)
 
     def create(self) -> bool:
-        """Make the object: all N replicas at once, unwritten. False if it exists."""
+        """Create all N replicas atomically, with an empty value. An existing object is left unchanged.
+
+        Returns:
+            True if the object was created, False if it already existed.
+
+        Raises:
+            Refused: ZooKeeper rejected the request. The object was not created.
+            InDoubt: ZooKeeper did not reply. It is safe to call this method again.
+        """
         return self._replicas.create(encode(UNWRITTEN), zk.Deadline(self._timeout_s))
 
     def read(self) -> Versioned:
-        """The newest value that R replicas hold. If its write may be incomplete, the read completes it first.
+        """Return the newest value that R replicas hold.
+
+        The result comes from the last write that completed before this call, or from a write that is
+        concurrent or in doubt. If that write may be incomplete, the read completes it first, so no later
+        read returns an older value.
+
+        Returns:
+            The bytes in ``.value`` and their version in ``.version``. Before the first write, the value is
+            ``b""`` and the version's counter is 0.
 
         Raises:
-            TooFewReplicas: fewer than R replicas answered.
-            InDoubt: W replicas could not be brought to hold the value, so it is not returned.
+            TooFewReplicas: Fewer than R replicas responded, or the object was never created.
+            InDoubt: The write-back did not reach W replicas, so the value is not returned. Read again.
         """
         deadline = zk.Deadline(self._timeout_s)
         readings = self._query(self._quorum.r, deadline)
@@ -148,13 +251,24 @@ class Register:
         return result
 
     def write(self, value: bytes) -> Version:
-        """Store ``value`` at W replicas, above every completed write; returns its version.
+        """Store a value on W replicas, under a version greater than that of every completed write.
+
+        A write that reaches too few replicas is never rolled back. A reader may have returned the value
+        already, and a rollback would be one more write that races with the others.
+
+        Args:
+            value: The new value. It must fit into a znode, which holds a little less than 1 MB.
+
+        Returns:
+            The version of this write.
 
         Raises:
-            Refused (TooFewReplicas): it provably was not stored anywhere.
-            InDoubt: fewer than W acknowledged: the error's ``holders``. Its ``ask_again`` is what to give to
-                :meth:`roll_forward`. We never roll back: a reader may have returned the value already, and
-                undoing is just another racing write.
+            TooFewReplicas: Too few replicas were available, or the object was never created. The value was
+                not stored anywhere.
+            Refused: The value is too large. It was not stored anywhere.
+            InDoubt: Fewer than W replicas acknowledged. The error's ``holders`` lists those that did. Pass
+                the error's ``ask_again`` to :meth:`roll_forward` to finish the write.
+            TypeError: The value is not bytes.
         """
         zk.check_size(value, "a value")
         deadline = zk.Deadline(self._timeout_s)
@@ -165,23 +279,43 @@ class Register:
         return version
 
     def roll_forward(self, unfinished: Versioned) -> Version:
-        """Bring a write in doubt to W replicas: the same value under the same version, never a new one.
+        """Finish a write that is in doubt, by storing the same value under the same version on W replicas.
 
-        Raises InDoubt, and never Refused: nothing shows that the first attempt did nothing.
+        Calling :meth:`write` again would choose a new version, so the value could take effect twice.
+
+        Args:
+            unfinished: The ``ask_again`` attribute of the ``InDoubt`` error that :meth:`write` raised.
+
+        Returns:
+            The version of the original write.
+
+        Raises:
+            InDoubt: Fewer than W replicas acknowledged. You can call this method again. It never raises
+                ``Refused``, because the first attempt may have stored the value.
         """
         self._propagate(unfinished, {}, zk.Deadline(self._timeout_s))
         return unfinished.version
 
     def close(self) -> None:
-        """Wait for slow replicas no longer: what has yet to be sent to them isn't sent."""
+        """Stop waiting for slow replicas, and drop the requests that have not been sent to them yet.
+
+        The ZooKeeper clients stay open. They belong to the caller.
+        """
         for thread in list(self._asking.coroutines_running):
             eventlet.kill(thread)
 
     def _query(self, need: int, deadline: zk.Deadline) -> dict[int, Reading]:
-        """What ``need`` replicas hold: random ones first, all the others as soon as one fails or is slow."""
+        """Run the query phase, and return the responses of ``need`` replicas by replica index.
+
+        It asks ``need`` random replicas first, and all the others as soon as one of those fails or is slow.
+
+        Raises:
+            TooFewReplicas: Fewer than ``need`` replicas responded before the deadline.
+        """
         order = list(self._owed)
         self._choose.shuffle(order)
-        order.sort(key=lambda index: self._owed[index] > 0)  # who still owes a reply is slow, or cut off
+        # A replica with a pending reply is slow or unreachable, so it is asked last.
+        order.sort(key=lambda index: self._owed[index] > 0)
         answers: dict[int, Reading] = {}
         failed: list[str] = []
         for index, reading in self._replies(
@@ -202,40 +336,53 @@ class Register:
                 break
         why = f" ({'; '.join(sorted(set(failed)))})" if failed else ""
         unheard = self._quorum.n - len(answers) - len(failed)
-        heard = f"{len(answers)} answered"
-        heard += f", {len(failed)} are out of reach{why}" if failed else ""
-        heard += f", {unheard} did not answer" if unheard else ""
-        raise TooFewReplicas(f"{need} of {self._quorum.n} replicas are needed; {heard}: nothing was changed")
+        summary = f"{len(answers)} answered"
+        summary += f", {len(failed)} are out of reach{why}" if failed else ""
+        summary += f", {unheard} did not answer" if unheard else ""
+        raise TooFewReplicas(
+            f"{need} of {self._quorum.n} replicas are needed; {summary}: nothing was changed"
+        )
 
     def _propagate(
         self, offered: Versioned, readings: Mapping[int, Reading], deadline: zk.Deadline, *, new: bool = False
     ) -> None:
-        """Have W replicas hold ``offered``, or something newer; else raise InDoubt.
+        """Run the propagate phase, and return when W replicas hold ``offered`` or a newer version.
 
-        If the version is ``new``, raise TooFewReplicas where provably no replica stored it.
+        Args:
+            offered: The value to store, with its version.
+            readings: The responses from the query phase. These replicas need not be read again.
+            deadline: When to stop waiting for acknowledgements.
+            new: Whether the version is sent for the first time. Only such a write can be refused.
+
+        Raises:
+            TooFewReplicas: The version is new, and it is certain that no replica stored it.
+            InDoubt: Fewer than W replicas acknowledged, in any other case.
         """
-        have = holders({index: reading.held for index, reading in readings.items()}, offered.version)
-        if len(have) >= self._quorum.w:
-            return  # a write-back that was not needed; the other replicas may all be down
-        # For speed only: those whose version is known have only to store, and come first.
-        others = set(range(1, self._quorum.n + 1)) - have
+        acknowledged = holders({index: reading.held for index, reading in readings.items()}, offered.version)
+        if len(acknowledged) >= self._quorum.w:
+            return  # nothing to store, so it does not matter if the other replicas are down
+        # The order only affects speed. Replicas that were already read need one request less, so they go
+        # first.
+        others = set(range(1, self._quorum.n + 1)) - acknowledged
         order = sorted(others, key=lambda index: (index not in readings, index))
         unstored = 0
         for index, reply in self._replies(
             lambda index: self._store_at(index, offered, readings.get(index), deadline), order, deadline
         ):
             if isinstance(reply, Reading):
-                have.add(index)
+                acknowledged.add(index)
                 self._on_ack(offered.version, index)
             elif isinstance(reply, Offline):
-                unstored += 1  # surely: nothing was sent, or the host's check failed
-            if len(have) >= self._quorum.w:
+                unstored += 1  # certain, because nothing was sent or the check of the host failed
+            if len(acknowledged) >= self._quorum.w:
                 return
         if new and unstored == self._quorum.n:
             raise TooFewReplicas("all replicas went out of reach before the first store: nothing was written")
-        listed = ", ".join(map(str, sorted(have))) or "none that answered"
-        came = f"{len(have)} of the {self._quorum.w} acknowledgements came (replicas: {listed})"
-        raise InDoubt(f"{came}: it may yet be stored; ask again", ask_again=offered, holders=sorted(have))
+        listed = ", ".join(map(str, sorted(acknowledged))) or "none that answered"
+        summary = f"{len(acknowledged)} of the {self._quorum.w} acknowledgements came (replicas: {listed})"
+        raise InDoubt(
+            f"{summary}: it may yet be stored; ask again", ask_again=offered, holders=sorted(acknowledged)
+        )
 
     def _replies(
         self,
@@ -246,10 +393,17 @@ class Register:
         first: int | None = None,
         good: Callable[[T], bool] = lambda reply: True,
     ) -> Iterator[tuple[int, T]]:
-        """Ask replicas at once: yields (replica, reply) as replies come, until all have, or the deadline.
+        """Call ``ask`` for several replicas concurrently, and yield (replica index, reply) as replies arrive.
 
-        With ``first``, only so many are asked at once, and the others as soon as one of them is slow, or
-        replies with something that is not ``good``.
+        The iteration ends when all replicas have replied or the deadline has passed.
+
+        Args:
+            ask: Sends a request to the replica with the given index, and returns the reply.
+            order: The indexes of the replicas to ask, the preferred ones first.
+            deadline: When to stop waiting for replies.
+            first: If given, only this many replicas are asked at the start. The others are asked as soon
+                as a reply is slow or is not ``good``.
+            good: Returns whether a reply is usable.
         """
         replied: Any = queue.LightQueue()
 
@@ -268,9 +422,9 @@ class Register:
             with suppress(queue.Empty):
                 return replied.get(timeout=within_s)
 
-        now = len(order) if first is None else first
-        spare = order[now:]
-        start(order[:now])
+        initial_count = len(order) if first is None else first
+        spare = order[initial_count:]
+        start(order[:initial_count])
         for _ in order:
             reply = heard(min(_HEDGE_S, deadline.left_s) if spare else deadline.left_s)
             if spare and (reply is None or not good(reply[1])):
@@ -281,17 +435,26 @@ class Register:
                 return
             yield reply
 
-    # -- one replica --
+    # -- Storing on one replica --
 
     def _store_at(
         self, index: int, offered: Versioned, known: Reading | None, deadline: zk.Deadline
     ) -> Reading | Offline | NoReply:
-        """Have one replica hold ``offered``, or something newer: a conditional set, in a loop."""
+        """Make one replica hold ``offered`` or a newer version.
+
+        A znode cannot compare versions itself. The client therefore reads the replica, applies
+        :func:`adopts`, and writes with a conditional set. If another write came in between, the set fails
+        and the loop starts again. ``known`` is an earlier reading, which saves the first read.
+
+        Returns:
+            A ``Reading`` if the replica acknowledged, ``Offline`` if it certainly stored nothing, or
+            ``NoReply`` if it may have stored the value.
+        """
         unanswered = False
         while True:
             found, known = known or self._replicas.reading(index, deadline), None
             if not isinstance(found, Reading):
-                # A read changes nothing: unless a store before it had no reply, nothing was stored.
+                # A failed read changes nothing. The outcome is unknown only if an earlier set got no reply.
                 return NoReply() if unanswered else Offline("not reached; nothing was stored")
             if not adopts(found.held.version, offered.version):
                 return found
@@ -299,10 +462,10 @@ class Register:
             if isinstance(stored, int):
                 return Reading(offered, stored)
             if stored is None:
-                continue  # another write was first: we read again
+                continue  # another write came first, so read the replica again
             if isinstance(stored, Offline) and not unanswered:
                 return stored
-            # It may be stored. The same value under the same version may be sent again: rolling forward.
+            # The value may have been stored. Sending it again under the same version is safe.
             unanswered = True
             if not self._replicas.reconnected(index, deadline):
                 return NoReply()
