@@ -1,1 +1,1 @@
-"""Who is in the cluster, and who leads it."""
+"""This package manages the cluster: membership, leader election, and the workers' part in demo runs."""

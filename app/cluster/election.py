@@ -1,19 +1,26 @@
-"""Election: who stands in line, who leads, who backs up.
+"""This module elects the primary and the backup.
 
-Everybody takes a seat, an ephemeral sequential znode under ``/election``. The first in line is to lead, the
-next is to back up. What counts is ``/epoch``: it is changed only in a transaction that checks the changer's
-own seat, because kazoo silently opens a new session after an expiry, and a deposed process would act on it.
+Every candidate creates a *seat*, an ephemeral sequential znode under ``/election``. The seats form a
+queue. The first candidate should become the primary, and the second the backup (Hunt et al., USENIX ATC
+2010, section 2.4).
 
-    first in line, another leads         raise the epoch: I lead, without a backup
-    I lead, my backup's seat is gone     raise the epoch: no backup (uploads are refused meanwhile)
-    next in line, there is no backup     copy everything, then say so on my seat
-    I lead, the next in line is ready    raise the epoch: it backs up
+A role takes effect only when it is recorded in ``/epoch``. A candidate changes ``/epoch`` in a transaction
+that checks its own seat. The check is needed because kazoo silently opens a new session after an expiry,
+and a deposed process would otherwise keep acting in that session.
 
-So the one that takes over is the recorded backup, and a backup is recorded only when it has all the copies.
-Two disks are to fail alone. So who is next in line on the leader's own machine lets the first from another
-pass, by taking a new seat at the end; a recorded backup does so only when that one has the copies, too.
-A candidate whose own disk can't store the copies also takes a new seat at the end, if another one is waiting.
-(Hunt et al., USENIX ATC 2010, section 2.4: leader election with ephemeral sequential znodes.)
+    Situation                                     Action
+    I am first, and not the recorded primary      Begin an epoch with me as the primary and no backup.
+    I am the primary, the backup's seat is gone   Begin an epoch with no backup. Uploads are then refused.
+    I am second, and there is no backup           Copy all payloads, then mark my seat as ready.
+    I am the primary, the second seat is ready    Begin an epoch with that candidate as the backup.
+
+The candidate that takes over is therefore the recorded backup, and a backup is recorded only when it has
+all the copies.
+
+The two disks should fail independently. If the next candidate shares the primary's machine and a candidate
+on another machine is waiting, it takes a new seat at the end of the queue. If it is already the backup, it
+first waits until the other candidate has all the copies. A candidate whose own disk cannot store the
+copies also moves to the end, if another candidate is waiting.
 """
 
 import hashlib
@@ -37,9 +44,9 @@ from app.zookeeper.roots import children, own
 
 log = logging.getLogger(__name__)
 
-# Seconds after trouble whose end no watch tells: a full disk, a lost reply.
+# Seconds before a retry after an error whose end fires no watch, such as a full disk or a lost reply.
 _TROUBLE_S = 3.0
-# After so many disk errors in a row, a candidate leaves its role to the candidates behind it.
+# After this many consecutive disk errors, a candidate leaves its role to the candidates behind it.
 _DISK_TRIES = 3
 _NOT_NOW: tuple[type[Exception], ...] = (
     *zk.NO_REPLY, zk.TransactionFailed, NoNodeError, InDoubt, PayloadUnavailable, OSError
@@ -48,36 +55,40 @@ _NOT_NOW: tuple[type[Exception], ...] = (
 _NUMBER = re.compile(rb"\d{1,18}")
 
 
-# --- seats: anybody can make a znode there; a candidate's name and a session make it one ------------------
+# --- Seats: a znode counts as a seat only if it has a valid name and a session owns it --------------------
 
-# <name>~<what makes this try's name new>[.<its machine's mark>]~<ZooKeeper's number>
+# <candidate's name>~<random id of this attempt>[.<machine hash>]~<ZooKeeper's sequence number>
 _SEAT = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,99}~[^~/]{1,40}~[0-9]{10}")
 
 
 def in_line(children: list[str]) -> tuple[str, ...]:
-    """Seats in the order in which they were taken: by ZooKeeper's sequence number, the last ten digits."""
+    """Return the well-formed seats among ``children``, sorted by their ten-digit sequence numbers."""
     return tuple(sorted(filter(_SEAT.fullmatch, children), key=lambda seat: seat[-10:]))
 
 
 def holder(seat: str) -> str:
-    """The participant's name, which its seat carries in front."""
+    """Return the name of the candidate that holds ``seat``."""
     return seat.rsplit("~", 2)[0]
 
 
 def mark(machine: str) -> str:
-    """Tells machines apart in a seat, where a name may be too long; empty for one that isn't known."""
+    """Return the short hash that identifies ``machine`` in a seat's name, or "" if the machine is unknown.
+
+    The machine's own name could be too long for a seat.
+    """
     return machine and "." + hashlib.sha256(machine.encode()).hexdigest()[:12]
 
 
 def machine_of(seat: str) -> str:
-    """The mark of the machine; empty in a seat that doesn't say it, as of release 11.0."""
+    """Return the machine hash in ``seat``, or "" if it has none. Seats of release 11.0 have none."""
     return seat.rsplit("~", 2)[1].partition(".")[2]
 
 
 def held(client: KazooClient, seats: tuple[str, ...], deadline: zk.Deadline) -> tuple[str, ...]:
-    """Those in line, without the ones in front of the first two that no session holds.
+    """Return ``seats`` without the leading seats that no session owns, so that the first two have owners.
 
-    Nobody would act for such a seat; first or next in line, it would block all others.
+    No candidate acts for a seat without an owner. In first or second place, such a seat would block the
+    election. Later seats are not checked.
     """
     front: list[str] = []
     for place, seat in enumerate(seats):
@@ -89,39 +100,61 @@ def held(client: KazooClient, seats: tuple[str, ...], deadline: zk.Deadline) -> 
     return tuple(front)
 
 
-# --- the decision: a pure function over what the store shows ---------------------------------------------
+# --- The decision: a pure function of the election's state ------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Queue:
-    """What the store shows."""
+    """A snapshot of the election in ZooKeeper.
 
-    seats: tuple[str, ...]  # the first in line first
-    epoch: Epoch  # what ``/epoch`` holds
-    next_ready_for: int | None = None  # for which who is to back up says that it has every copy, if it does
+    Attributes:
+        seats: The seats in queue order.
+        epoch: The content of ``/epoch``.
+        next_ready_for: The epoch number for which the designated backup reports that it has every copy, or
+            None if there is no such report.
+    """
+
+    seats: tuple[str, ...]
+    epoch: Epoch
+    next_ready_for: int | None = None
 
 
 class Step(Enum):
-    """What a participant has to do now."""
+    """The action that a candidate must take next.
 
-    SIT_DOWN = auto()  # take a seat: I have none (any more)
-    RAISE = auto()  # raise the epoch and lead
+    Attributes:
+        SIT_DOWN: Create a seat, because this candidate has none.
+        RAISE: Begin a new epoch as the primary.
+        DROP_BACKUP: Begin a new epoch without a backup.
+        RECORD_BACKUP: Begin a new epoch with the second candidate as the backup.
+        LEAD: Act as the primary.
+        JOIN: Copy all payloads, and then mark the seat as ready.
+        LET_PASS: Give up the seat, so that a candidate on another machine moves up.
+        BACK_UP: Act as the backup.
+        STAND_BY: Wait without a role.
+    """
+
+    SIT_DOWN = auto()
+    RAISE = auto()
     DROP_BACKUP = auto()
     RECORD_BACKUP = auto()
     LEAD = auto()
-    JOIN = auto()  # copy everything, then say that I'm ready
-    LET_PASS = auto()  # give up my seat, for one from another machine
+    JOIN = auto()
+    LET_PASS = auto()
     BACK_UP = auto()
     STAND_BY = auto()
 
 
-# After these another look is due.
+# These steps change the election, so it must be read again immediately.
 _CHANGES_THE_LINE = (Step.SIT_DOWN, Step.RAISE, Step.DROP_BACKUP, Step.RECORD_BACKUP, Step.LET_PASS)
 
 
 def backup_place(seats: tuple[str, ...]) -> int:
-    """The place in line of who is to back up the first: the next one; but if that shares the first's machine,
-    the first one that doesn't. Who is nowhere known lets nobody pass, and is passed by nobody.
+    """Return the index in ``seats`` of the candidate that should be the backup.
+
+    This is normally 1. If that candidate shares the primary's machine, it is the index of the first
+    candidate on another machine. A candidate whose machine is unknown never passes another candidate and
+    is never passed.
     """
     first, *others = map(machine_of, seats)
     elsewhere = ((place, machine) for place, machine in enumerate(others, 1) if machine != first)
@@ -130,58 +163,81 @@ def backup_place(seats: tuple[str, ...]) -> int:
 
 
 def next_step(mine: str | None, line: Queue) -> Step:
-    """What the holder of seat ``mine`` has to do, seeing ``line``."""
+    """Return the action for the candidate that holds the seat ``mine`` (None if it has no seat)."""
     if mine is None or mine not in line.seats:
         return Step.SIT_DOWN
-    place, passes, following = line.seats.index(mine), backup_place(line.seats), line.seats[1:2]
+    place, backup_index, following = line.seats.index(mine), backup_place(line.seats), line.seats[1:2]
     epoch, is_ready = line.epoch, line.next_ready_for == line.epoch.number
     if place == 0:
         if epoch.primary_seat != mine:
             return Step.RAISE
         if epoch.backup_seat not in (None, *following):
             return Step.DROP_BACKUP
-        if epoch.backup_seat is None and following and passes == 1 and is_ready:
+        if epoch.backup_seat is None and following and backup_index == 1 and is_ready:
             return Step.RECORD_BACKUP
         return Step.LEAD
-    if place < passes and (epoch.backup_seat != mine or is_ready):
+    if place < backup_index and (epoch.backup_seat != mine or is_ready):
         return Step.LET_PASS
     if epoch.backup_seat == mine:
         return Step.BACK_UP
-    if place == passes and epoch.backup_seat in (None, *following) and epoch.primary_seat == line.seats[0]:
+    if (
+        place == backup_index
+        and epoch.backup_seat in (None, *following)
+        and epoch.primary_seat == line.seats[0]
+    ):
         return Step.JOIN
     return Step.STAND_BY
 
 
-# --- the effects ------------------------------------------------------------------------------------------
+# --- Carrying out the decision ----------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Roles:
-    """What a candidate does in each role; called from the candidate's own green thread."""
+    """The callbacks through which a candidate takes its role. They run in the candidate's green thread.
 
-    # With the epoch that I ended by taking over. Again whenever the line is looked at, also when nothing, or
-    # only the backup, has changed.
+    Attributes:
+        lead: Act as the primary. It receives the current epoch and the epoch that the takeover ended. It
+            is called again each time the election is read, even if nothing or only the backup has changed.
+        back_up: Act as the recorded backup of the given epoch.
+        join: Copy all payloads of the given epoch. It must return only when they are on disk.
+        stand_by: Give up any role.
+        pause: The connection is lost, so the candidate cannot know whether it may still act. It may still
+            have its seat when the connection returns.
+    """
+
     lead: Callable[[Epoch, Epoch], None]
-    back_up: Callable[[Epoch], None]  # I am the recorded backup of this epoch
-    join: Callable[[Epoch], None]  # copy everything of this epoch; returning means that it is on disk
-    stand_by: Callable[[], None]  # none of these (any more)
-    # The connection is lost, so I can't hear whether I still may act. The seat may yet be kept.
+    back_up: Callable[[Epoch], None]
+    join: Callable[[Epoch], None]
+    stand_by: Callable[[], None]
     pause: Callable[[], None]
 
 
 class Candidate:
-    """Stands in line for as long as its session lives, and sits down again with the next one."""
+    """A participant in the election. It keeps a seat, and creates a new one in each new session.
+
+    Args:
+        client: The candidate's own client.
+        name: The candidate's name, which its seat and ``/epoch`` carry.
+        roles: The callbacks for the roles that it can be given.
+        machine: The machine that it runs on, if known. Candidates on one machine can fail together.
+
+    Attributes:
+        seat: The name of its election znode, or None if it has none.
+        start: Call it to join the election in the background.
+        stop: Call it to stop acting. The seat stays until the session ends.
+    """
 
     def __init__(self, client: KazooClient, name: str, roles: Roles, machine: str = "") -> None:
         self._client = client
         self._name = paths.checked(name)
-        self._mark = mark(machine)  # of what it shares with those who fail when it does, if that is known
+        self._mark = mark(machine)
         self._roles = roles
         self.seat: str | None = None
-        self._disk_errors = 0  # in a row
-        self._stepped_aside = False  # whether the last seat was given up because of them
-        self._before = NO_EPOCH  # the epoch that I ended by taking over
-        self._last = NO_EPOCH  # as we have seen it
+        self._disk_errors = 0  # consecutive errors
+        self._stepped_aside = False  # whether the last seat was given up because of disk errors
+        self._before = NO_EPOCH  # the epoch that this candidate ended by taking over
+        self._last = NO_EPOCH  # the last epoch that was read
         self._reconciler = Reconciler(
             client, name, self._advance, not_now=_NOT_NOW, retry_s=_TROUBLE_S, away=roles.pause,
             heard=self._on_state,
@@ -190,14 +246,14 @@ class Candidate:
 
     def _on_state(self, state: str) -> None:
         if state == KazooState.LOST:
-            self.seat = None  # the session's seat goes with it
+            self.seat = None  # the seat is deleted with the session
 
     def _advance(self) -> None:
         while self._take_step() in _CHANGES_THE_LINE:
             pass
 
     def _take_step(self) -> Step:
-        """Look, and do what has to be done."""
+        """Read the election, carry out the next step, and return that step."""
         deadline = zk.Deadline(zk.STEP_S)
         line = self._look(deadline)
         self._leave_spare_seats(line, deadline)
@@ -226,12 +282,12 @@ class Candidate:
                 self._roles.stand_by()
                 self._sit_down(deadline)
             case Step.RAISE:
-                self._before = line.epoch  # set first: a change without a reply may be carried out
+                self._before = line.epoch  # set first, because the change may succeed without a reply
                 self._change(line.epoch, line.epoch.led_by(self._name, self.seat or ""), deadline)
             case Step.DROP_BACKUP:
                 self._change(line.epoch, line.epoch.backed_up_by(None, None), deadline)
             case Step.RECORD_BACKUP:
-                # First all is settled: a backup's ACK says that two disks have it, ours and its own.
+                # Finish the takeover first, because the backup's ACK must mean that both disks have the copy.
                 self._roles.lead(line.epoch, self._before)
                 seat = line.seats[1]
                 backed_up = line.epoch.backed_up_by(holder(seat), seat)
@@ -241,14 +297,14 @@ class Candidate:
             case Step.JOIN:
                 self._roles.join(line.epoch)
                 ready = self._client.set_async(paths.seat(self.seat), str(line.epoch.number).encode())
-                zk.wait(ready, zk.Deadline(zk.STEP_S))  # from now on: copying may have taken its time
+                zk.wait(ready, zk.Deadline(zk.STEP_S))  # a new deadline, because copying may have been slow
             case Step.LET_PASS:
-                passes = line.seats[backup_place(line.seats)]
+                passing_seat = line.seats[backup_place(line.seats)]
                 leaving = line.epoch.guard(self._client.transaction())
-                leaving.check(paths.seat(passes), -1)
+                leaving.check(paths.seat(passing_seat), -1)
                 leaving.delete(paths.seat(self.seat))
                 zk.commit(leaving, deadline)
-                log.info("%s lets %s pass, which is on another machine", self._name, holder(passes))
+                log.info("%s lets %s pass, which is on another machine", self._name, holder(passing_seat))
             case Step.BACK_UP:
                 self._roles.back_up(line.epoch)
             case Step.STAND_BY:
@@ -261,13 +317,13 @@ class Candidate:
         seats = held(self._client, seats, deadline)
         ready = None
         if len(seats) > 1 and self.seat in seats[: (place := backup_place(seats))]:
-            with suppress(Unreadable):  # who can't say so isn't ready
-                said = zk.get(self._client, paths.seat(seats[place]), deadline, watch=wake)
-                ready = int(said[0]) if said and _NUMBER.fullmatch(said[0]) else None
+            with suppress(Unreadable):  # an unreadable seat counts as not ready
+                ready_mark = zk.get(self._client, paths.seat(seats[place]), deadline, watch=wake)
+                ready = int(ready_mark[0]) if ready_mark and _NUMBER.fullmatch(ready_mark[0]) else None
         return Queue(seats, epoch, ready)
 
     def _read_epoch(self, deadline: zk.Deadline) -> Epoch:
-        """What is in force; begun again if somebody has deleted, replaced or overwritten it."""
+        """Return the current epoch, and recover if ``/epoch`` was deleted, replaced or overwritten."""
         while True:
             found = zk.get(self._client, paths.EPOCH, deadline, watch=self._reconciler.wake)
             if found is not None and not was_replaced(self._last, found[1].version):
@@ -276,33 +332,35 @@ class Candidate:
                     return Epoch.from_znode(data, version)
                 except Malformed as error:
                     log.error("%s; the first in line begins the next", error)
-                    return Epoch(version, znode_version=version)  # above every number that there was
+                    return Epoch(version, znode_version=version)  # at least every earlier number
             begin_again(self._client, self._last, deadline, found[1].version if found else None)
 
     def _sit_down(self, deadline: zk.Deadline) -> None:
-        """Take a seat, unless an earlier create without a reply has made one."""
-        zk.wait(self._client.sync_async(paths.ELECTION), deadline)  # a server that lags may not show it yet
+        """Create a seat, unless an earlier create that got no reply has already made one."""
+        zk.wait(self._client.sync_async(paths.ELECTION), deadline)  # a lagging server may not show it yet
         seats = in_line(children(self._client, paths.ELECTION, deadline))
         self.seat = next(self._ours(seats, deadline), None)
         if self.seat is None:
-            # With its machine's mark, a candidate whose disk fails could be let to the front again.
+            # Omit the machine hash after a disk failure, or others could let this candidate pass again.
             machine = "" if self._stepped_aside else self._mark
             prefix = paths.seat(f"{self._name}~{uuid.uuid4().hex[:6]}{machine}~")
-            made = zk.wait(self._client.create_async(prefix, b"", ephemeral=True, sequence=True), deadline)
-            self.seat = made.rsplit("/", 1)[1]
+            seat_path = zk.wait(
+                self._client.create_async(prefix, b"", ephemeral=True, sequence=True), deadline
+            )
+            self.seat = seat_path.rsplit("/", 1)[1]
         self._stepped_aside = False
 
     def _leave_spare_seats(self, line: Queue, deadline: zk.Deadline) -> None:
-        """Delete what an unanswered create of ours has made after we took another seat.
+        """Delete this session's extra seats. A create that got no reply can take effect late and leave one.
 
-        No candidate acts for a spare seat: once it is first or next in line, it would block all others.
+        No candidate acts for an extra seat, so it would block the election on reaching first or second place.
         """
         if self.seat in line.seats:
             for seat in self._ours([seat for seat in line.seats if seat != self.seat], deadline):
                 zk.wait(self._client.delete_async(paths.seat(seat)), deadline)
 
     def _ours(self, seats: Iterable[str], deadline: zk.Deadline) -> Iterator[str]:
-        """Those that this session holds."""
+        """Yield the seats that this session owns."""
         for seat in seats:
             if holder(seat) == self._name:
                 stat = zk.wait(self._client.exists_async(paths.seat(seat)), deadline)
@@ -310,7 +368,11 @@ class Candidate:
                     yield seat
 
     def _change(self, old: Epoch, new: Epoch, deadline: zk.Deadline, also_alive: str | None = None) -> None:
-        """Raise the epoch, checked against my own seat. Raises zk.TransactionFailed if either has changed."""
+        """Replace epoch ``old`` with ``new``, if our seat and the seat ``also_alive`` still exist.
+
+        Raises:
+            zk.TransactionFailed: One of the seats is gone, or ``/epoch`` has changed.
+        """
         change = self._client.transaction()
         change.check(paths.seat(self.seat), -1)
         if also_alive is not None:
@@ -321,8 +383,13 @@ class Candidate:
 
 
 def prepare(client: KazooClient, deadline: zk.Deadline) -> None:
-    """Create the roots and ``/epoch`` where they are missing. Raises Unreachable or one of zk.NO_REPLY."""
+    """Create the root znodes and ``/epoch`` if they are missing. Call this before starting a candidate.
+
+    Raises:
+        Unreachable: ZooKeeper stopped replying while the root znodes were being created.
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
     own(client, deadline)
     zk.ensure(client, paths.ROOTS, deadline)
-    with suppress(NodeExistsError, Unreadable):  # where "/" isn't ours, that it exists is not said
+    with suppress(NodeExistsError, Unreadable):  # without access to "/", ZooKeeper hides that it exists
         zk.wait(client.create_async(paths.EPOCH, NO_EPOCH.to_bytes()), deadline)

@@ -1,10 +1,12 @@
-"""One who takes part: a session on a link of its own, and the roles that it runs while it lives.
+"""This module defines the actor, a demo participant into which faults can be injected.
 
-The same in a demo's process and in a pod that is a demo's guest. What can befall it is the design's:
+An actor has a ZooKeeper session, its own *link* (a proxy between it and the servers), and the roles that
+it runs. The same class is used in a demo's own process and in a worker that takes part in a demo. The
+faults are:
 
-    cut, heal        its link holds back every byte; after its timeout the session is over
-    slow             its link delays
-    crash, restart   its sockets are gone, its memory too; its disk is kept
+    cut, heal        The link holds back all bytes. The session expires if that outlasts its timeout.
+    slow             The link delays the traffic.
+    crash, restart   The actor loses its sockets and its memory, but keeps its disk.
 """
 
 from collections.abc import Callable, Sequence
@@ -18,40 +20,58 @@ from app.zookeeper.surroundings import around
 
 
 class Role(Protocol):
-    """What runs in an actor while it lives."""
+    """A component that runs in an actor while the actor is alive."""
 
     def start(self) -> None: ...
     def stop(self) -> None: ...
 
 
 class Actor:
-    """A link, a session on it, and roles, which are made anew after every restart."""
+    """A demo participant with its own link, session and roles.
+
+    Args:
+        hosts: The addresses of the ZooKeeper servers.
+        chroot: The path that the actor's sessions use as their root.
+        session_timeout_s: The timeout of its sessions, in seconds.
+        roles: Creates the roles for a connected client. It is called again on a restart after a crash.
+
+    Attributes:
+        hosts: The servers' addresses through the link. A client that uses them shares the link's faults.
+        cut: Call it to partition the actor from the servers.
+        slow: Call it with a number of seconds to delay the link's traffic.
+        alive: Whether the actor has been started and has not crashed or been closed since.
+        roles: The roles that were created at the last start.
+    """
 
     def __init__(
         self, hosts: str, chroot: str, session_timeout_s: float, roles: Callable[[Any], Sequence[Role]]
     ) -> None:
         self._link = around().link(hosts)
-        # The servers as this actor, and those that want to reach *it*, must use them.
         self.hosts, self.cut, self.slow = self._link.hosts, self._link.cut, self._link.slow
         self._chroot = chroot
         self._session_timeout_s = session_timeout_s
         self._make_roles = roles
         self._burial: Any = None
-        self.alive = False  # whether it has a memory: it was started, and has not crashed
+        self.alive = False
         self._client: KazooClient = None
         self.roles: Sequence[Role] = []
 
     @property
     def connected(self) -> bool:
+        """Whether the actor's client is connected."""
         return self._client is not None and bool(self._client.connected)
 
     @property
     def session(self) -> int | None:
-        """Its session's number; None while it isn't connected."""
+        """The id of the actor's session, or None while it is not connected."""
         return zk.session_id(self._client) if self.alive else None
 
     def start(self) -> None:
-        """Connect, and begin its roles. Raises Unreachable."""
+        """Connect, then create and start the roles.
+
+        Raises:
+            Unreachable: No server responded.
+        """
         self._client = self.connect()
         self.alive = True
         self.roles = self._make_roles(self._client)
@@ -59,24 +79,27 @@ class Actor:
             role.start()
 
     def connect(self) -> Any:
-        """Another session on this actor's link."""
+        """Open a new session through this actor's link, and return its client."""
         return zk.connect(self.hosts, chroot=self._chroot, session_timeout_s=self._session_timeout_s)
 
     def crash(self) -> None:
-        """Gone in the middle of whatever it did. The server finds out by its silence."""
+        """Stop abruptly, as a killed process does. The server notices only when the session times out."""
         if not self.alive:
             return
         self.alive = False
         self._link.down()
         for role in self.roles:
             role.stop()
-        # The old client hears and reaches nothing; it only has to come to an end.
+        # The old client is cut off from the servers. Dispose of it in the background.
         self._burial = eventlet.spawn(zk.disconnect, self._client)
 
     def restart(self) -> None:
-        """Undo whatever befell it. Raises Unreachable.
+        """End all faults.
 
-        Who has crashed is back with an empty memory, a new session, and the disk as it was.
+        A crashed actor comes back with new roles, a new session and its old disk.
+
+        Raises:
+            Unreachable: No server responded.
         """
         if self._burial is not None:
             self._burial.wait()
@@ -87,7 +110,7 @@ class Actor:
     heal = restart
 
     def close(self) -> None:
-        """End in an orderly way; harmless in any state."""
+        """Stop the roles, end the session and close the link. This is safe in any state."""
         if self.alive:
             self.alive = False
             for role in self.roles:

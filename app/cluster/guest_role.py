@@ -1,7 +1,8 @@
-"""What a guest plays in a run: a copy of the configuration, a member of the pair, or a replica's host.
+"""This module runs a worker's part in a demo: a configuration replica, a pair member or a replica host.
 
-It obeys orders and answers questions; the mailbox through which they come is in ``guests``. Its log is kept
-for the demo's checker: it belongs to the audience, so a crash of the actor doesn't take it.
+:class:`GuestRole` executes the demo's commands and queries. The module ``guests`` delivers them through
+ZooKeeper. The event log is kept for the demo's checker. It is stored outside the actor, so it survives an
+injected crash.
 """
 
 import time
@@ -22,14 +23,25 @@ from app.consistency.eventual import ConfigReplica, Copy
 from app.consistency.primary_backup import Primary
 from app.errors import InDoubt, Refused
 
-# A member may lead many times in a long run: requests reach only its last primaries.
+# A member can become the primary many times in a long run. Only this many recent primaries accept requests.
 _PRIMARIES = 8
-# What one answer brings of a log; a demo that lags further behind asks again.
+# The limit on log entries in one reply. A demo that is further behind asks again.
 LOG_AT_ONCE = 500
 
 
 class GuestRole:
-    """One guest's part, from the order to start it until it leaves."""
+    """A worker's part in one demo run, from the "start" command until the worker leaves the run.
+
+    Args:
+        name: The worker's name.
+        hosts: The addresses of the ZooKeeper servers.
+        chroot: The run's root znode.
+        folder: The folder for the disk of a primary-backup member.
+        changed: Called when :meth:`state` or the log may have changed.
+
+    Attributes:
+        log: All events since the first start.
+    """
 
     def __init__(self, name: str, hosts: str, chroot: str, folder: Path, changed: Notify) -> None:
         self._name = name
@@ -37,22 +49,25 @@ class GuestRole:
         self._chroot = chroot
         self._folder = folder
         self._changed = changed
-        self._turn = semaphore.Semaphore()  # orders, one at a time
+        self._turn = semaphore.Semaphore()  # commands run one at a time
         self._actor: Actor | None = None
         self._disk: Disk | None = None
         self._primaries: dict[int, Primary] = {}
         self._led = 0
-        self.log: list[Entry] = []  # what has happened, from the first start on
+        self.log: list[Entry] = []
 
     def close(self) -> None:
-        """End in an orderly way. The folder is left to its owner."""
+        """Shut the actor down. The caller is responsible for removing the folder."""
         with self._turn:
             actor, self._actor = self._actor, None
             if actor is not None:
                 actor.close()
 
     def answer(self, ask: Request) -> Reply:
-        """Obey, or answer. Raises LessonError, OSError or one of zk.NO_REPLY."""
+        """Execute a command or a query from the demo, and return the reply.
+
+        Raises LessonError, OSError or one of ``zk.NO_REPLY`` if the request fails.
+        """
         match ask.do:
             case "submit":
                 self._primary(ask).submit(ask.job_id, ask.payload)
@@ -74,26 +89,26 @@ class GuestRole:
         return Reply()
 
     def state(self) -> dict[str, Any]:
-        """For the report."""
+        """Return the fields of a ``Report`` that describe the actor and its roles."""
         actor = self._actor
         if actor is None:
             return {}
-        told: dict[str, Any] = {"session": actor.session, "connected": actor.connected}
+        fields: dict[str, Any] = {"session": actor.session, "connected": actor.connected}
         if not actor.alive:
-            return told
+            return fields
         for role in actor.roles:
             if isinstance(role, ConfigReplica):
-                told |= {
+                fields |= {
                     "copy_mzxid": role.copy.mzxid,
                     "copy_value": None if role.copy.value is None else dict(role.copy.value),
                     "applied_ns": int(role.applied_at * 1e9),
                     "rejected": role.rejected,
                 }
             elif isinstance(role, Member):
-                told |= {"leads": self._leads(role), "backs_up": role.backup and role.backup.epoch.number}
-        return told
+                fields |= {"leads": self._leads(role), "backs_up": role.backup and role.backup.epoch.number}
+        return fields
 
-    # -- orders --
+    # -- Commands --
 
     def _obey(self, ask: Request) -> None:
         match ask.do:
@@ -111,22 +126,22 @@ class GuestRole:
         if ask.part is None:
             raise Refused(f"{self._name} was told to start, but not what")
         if self._actor is not None:
-            return  # the order was given twice: its answer was lost
+            return  # the command was repeated because its reply was lost
         if ask.part.kind == "member":
             self._disk = tpool.execute(Disk, self._folder)
         actor = Actor(self._hosts, self._chroot, ask.part.session_timeout_s, partial(self._roles, ask.part))
         try:
             actor.start()
         except BaseException:
-            actor.close()  # also when the starting thread is killed: its link has ports open
+            actor.close()  # also if this thread is killed, because the link has open ports
             raise
         self._actor = actor
 
     def _roles(self, part: Part, client: KazooClient) -> list[Role]:
         client.add_listener(lambda state: self._changed())
         if part.kind == "config":
-            told = partial(ConfigReplica, on_apply=self._applied, on_reject=self._changed)
-            return [told(client, self._name, refresh_s=part.refresh_s)]
+            make_replica = partial(ConfigReplica, on_apply=self._applied, on_reject=self._changed)
+            return [make_replica(client, self._name, refresh_s=part.refresh_s)]
         if part.kind == "host":
             return [ReplicaHost(client, part.index, self._name)]
         assert self._disk is not None
@@ -140,7 +155,7 @@ class GuestRole:
         )
         return [member]
 
-    # -- what the roles tell --
+    # -- Events from the roles --
 
     def _applied(self, copy: Copy) -> None:
         value = None if copy.value is None else dict(copy.value)
@@ -157,7 +172,7 @@ class GuestRole:
         primary = member.primary
         if primary is None:
             return None
-        known = [number for number, one in self._primaries.items() if one is primary]
+        known = [number for number, candidate in self._primaries.items() if candidate is primary]
         if not known:
             self._led += 1
             self._primaries[self._led] = primary
@@ -166,7 +181,7 @@ class GuestRole:
         epoch = primary.epoch
         return PrimaryStatus(id=known[0], number=epoch.number, name=epoch.primary, backup=epoch.backup)
 
-    # -- questions --
+    # -- Queries --
 
     def _playing(self) -> Actor:
         if self._actor is None:
@@ -181,7 +196,7 @@ class GuestRole:
         raise InDoubt(f"{self._name} has crashed, or plays another part")
 
     def _primary(self, ask: Request) -> Primary:
-        """Also one that is deposed by now, and doesn't know: what it does, the store turns down."""
+        """Return the primary that the request names, even a deposed one. ZooKeeper fences its operations."""
         if (primary := self._primaries.get(ask.primary)) is None:
             message = f"{self._name} has crashed since: nobody knows what became of {ask.job_id}; ask again"
             raise InDoubt(message, ask_again=ask.job_id)

@@ -1,12 +1,15 @@
-"""A worker's guests: which demo runs have invited it, and what it hosts for them.
+"""This module lets a worker take part in the demo runs that invite it.
 
-A run names its cast in the transaction that creates its root, so one look at a new root tells whether this
-worker is invited: a run without it costs one question, and no watch. Nothing that happens to a guest, or
-that a demo says, harms the worker: its parts run on second sessions behind links of their own, in green
-threads that are owned here, and never more than a few at a time.
+A *guest* is the worker's participation in one run. A run lists its invited workers in the transaction that
+creates its root znode. One request therefore tells a worker whether it is invited to a new run, and no
+watch is needed.
 
-A guest has a mailbox, through which the demo gives orders and asks. It ends by itself when the demo tells it
-to leave, when the run's root is gone, and when the run has had no owner for a while: then the demo is dead.
+Neither an injected fault nor a demo's request can damage the worker. A guest's role runs in a separate
+session behind its own link, in green threads that this module owns. The number of guests is limited.
+
+Each guest has a mailbox, a znode under which the demo puts its requests. A guest ends when the demo tells
+it to leave, when the run's root znode is deleted, or when the run has had no owner for ``OWNERLESS_S``
+seconds, which means that the demo has died.
 """
 
 import logging
@@ -33,33 +36,44 @@ from app.zookeeper.reconcile import Reconciler
 
 log = logging.getLogger(__name__)
 
-# Demos that run at the same time on one cluster: a class of a dozen shares it in turns. Each guest is a
-# session, a link and a few green threads.
+# The limit on demos that use one worker at the same time. A class of a dozen students takes turns. Each guest
+# costs a session, a link and a few green threads.
 MOST_GUESTS = 8
-# All guests end at once; where ZooKeeper doesn't answer, each takes a few seconds.
+# Seconds to wait for all guests to stop. They stop concurrently, and each needs a few seconds if ZooKeeper
+# does not reply.
 _END_S = 4.0
 _NOT_NOW: tuple[type[Exception], ...] = (*zk.NO_REPLY, Unreachable, OSError)
-# A demo that has lost its session owns its run again with the next heartbeat, ten seconds or so later.
+# Seconds without an owner after which a run counts as dead. A demo that has lost its session reclaims its run
+# with the next heartbeat, after about ten seconds.
 OWNERLESS_S = 20.0
-# Seconds for which a reply is delivered; after that the demo no longer waits for it.
+# Seconds to keep trying to deliver a reply. After that, the demo has stopped waiting for it.
 _REPLY_S = 10.0
-# More than the clients that a demo can have (64): an order never waits behind their requests.
+# Green threads for requests. A demo has at most 64 clients, so a command never waits behind their requests.
 _HANDS = 100
-# A report brings this much of the log; a demo that has missed more asks for it.
+# The number of log entries in a report. A demo that has missed more requests them.
 _TAIL = 16
 _NOT_ANSWERED: tuple[type[Exception], ...] = (*zk.NO_REPLY, zk.TransactionFailed, OSError)
 
 
 @dataclass(eq=False)
 class Guest:
-    """One invitation, from its acceptance to its end."""
+    """A worker's participation in one demo run. It serves the run's requests and reports its state.
 
-    _client: KazooClient  # the worker's main session
+    Attributes:
+        _client: The worker's main client.
+        _name: The worker's name.
+        run_id: The run's name under ``/demos``.
+        _hosts: The addresses of the ZooKeeper servers.
+        _folder: The folder for this guest's disk.
+        _on_end: Called when the participation is over. It must return quickly.
+    """
+
+    _client: KazooClient
     _name: str
     run_id: str
     _hosts: str
     _folder: Path
-    _on_end: Callable[["Guest"], None]  # called once, when it is over; must return quickly
+    _on_end: Callable[["Guest"], None]
 
     def __post_init__(self) -> None:
         self._root = paths.run(self.run_id)
@@ -75,35 +89,36 @@ class Guest:
         self._role = GuestRole(self._name, self._hosts, self._root, self._folder, self._reporting.wake)
 
     def start(self) -> None:
+        """Start serving the mailbox and publishing reports."""
         self._serving.start()
         self._reporting.start()
 
     def stop(self) -> None:
-        """End the part and its session, and listen no more. Returns within a few seconds."""
+        """Stop serving the mailbox, and end the role and its session. This takes at most a few seconds."""
         self._serving.stop()
         self._reporting.stop()
         for thread in list(self._hands.coroutines_running):
             eventlet.kill(thread)
         self._role.close()
-        self._client.delete_async(self._here)  # a demo that still looks sees that we have left
+        self._client.delete_async(self._here)  # tells a demo that is still watching that we have left
 
-    # -- reporting --
+    # -- Reporting --
 
     def _report(self) -> Report:
         self._number += 1
         first = max(0, len(self._role.log) - _TAIL)
-        told = {"first": first, "log": tuple(self._role.log[first:]), **self._role.state()}
-        return Report(incarnation=self._life, machine=this_machine(), number=self._number, **told)
+        fields = {"first": first, "log": tuple(self._role.log[first:]), **self._role.state()}
+        return Report(incarnation=self._life, machine=this_machine(), number=self._number, **fields)
 
     def _report_bytes(self) -> bytes:
         report = self._report().to_bytes()
-        zk.check_size(report, "a guest's report")  # or it would cost the worker its connection
+        zk.check_size(report, "a guest's report")  # an oversized request would break the connection
         return report
 
-    # -- serving --
+    # -- Serving requests --
 
     def _serve(self) -> None:
-        """Look into the mailbox, unless this is over."""
+        """Check the mailbox, or call ``_on_end`` if the participation is over."""
         try:
             ownerless_s = 0.0 if self._ownerless_at is None else time.monotonic() - self._ownerless_at
             if not self._leaving and ownerless_s <= OWNERLESS_S:
@@ -115,11 +130,13 @@ class Guest:
         self._on_end(self)
 
     def _look(self) -> None:
-        """Take what is new in the mailbox. Raises NoNodeError if there is none any more."""
+        """Start handling the new requests in the mailbox. Raises NoNodeError if the mailbox is gone."""
         deadline = zk.Deadline(zk.STEP_S)
         owner = self._client.exists_async(self._root + paths.OWNER, watch=self._serving.wake)
-        asked = self._client.get_children_async(self._root + paths.asks(self._name), watch=self._serving.wake)
-        waiting = set(zk.wait(asked, deadline))
+        listing = self._client.get_children_async(
+            self._root + paths.asks(self._name), watch=self._serving.wake
+        )
+        waiting = set(zk.wait(listing, deadline))
         if zk.wait(owner, deadline) is not None:
             self._ownerless_at = None
         elif self._ownerless_at is None:
@@ -138,47 +155,58 @@ class Guest:
             self._taken.discard(ask_id)
             self._serving.wake()
             return
-        if found is not None and found[1].version == 0:  # else no one waits any more, or it is answered
+        if found is not None and found[1].version == 0:  # otherwise it is withdrawn or already answered
             self._reply(path, self._answer(found[0]))
 
     def _answer(self, data: bytes) -> Reply:
         try:
-            ask = Request.from_bytes(data)
-            if ask.incarnation != self._life:
+            request = Request.from_bytes(data)
+            if request.incarnation != self._life:
                 raise InDoubt(f"{self._name} has been restarted since: what it was asked is unknown to it")
-            answer = self._role.answer(ask)
+            reply = self._role.answer(request)
         except LessonError as error:
             return Reply.of_error(error)
         except _NOT_ANSWERED as error:
             return Reply.of_error(InDoubt(f"{self._name} can't tell: {error!r}"))
-        if ask.do == "leave":
+        if request.do == "leave":
             self._leaving = True
-        # What the asker sees of us is never older than our answer; a log entry may have been made by it.
-        return answer.model_copy(update={"report": self._report()}) if ask.changes_something else answer
+        # Attach a report, so that the demo's view is never older than this reply. The request may have added
+        # a log entry.
+        return reply.model_copy(update={"report": self._report()}) if request.changes_something else reply
 
-    def _reply(self, path: str, answer: Reply) -> None:
-        """Put the answer in the ask's place, once."""
-        words, deadline = answer.to_bytes(), zk.Deadline(_REPLY_S)
+    def _reply(self, path: str, reply: Reply) -> None:
+        """Overwrite the request with its reply. The set is conditional, so it takes effect at most once."""
+        data, deadline = reply.to_bytes(), zk.Deadline(_REPLY_S)
         try:
-            zk.check_size(words, "an answer")
+            zk.check_size(data, "an answer")
         except Refused as error:
-            words = Reply.of_error(error).to_bytes()
-        # Without a reply our own try may have been carried out; or no one waits any more.
+            data = Reply.of_error(error).to_bytes()
+        # These errors mean that an earlier attempt may have succeeded, or that the demo has stopped waiting.
         with suppress(BadVersionError, NoNodeError, *zk.NO_REPLY):
-            put = partial(self._client.set_async, path, words, version=0)
+            put = partial(self._client.set_async, path, data, version=0)
             zk.insist(self._client, lambda: zk.wait(put(), deadline), deadline)
         if self._leaving:
             self._serving.wake()
 
 
 class Guests:
-    """Follows ``/demos``, and accepts invitations while the worker's life lasts."""
+    """All guests of one worker. It watches ``/demos`` and accepts invitations until it is stopped.
+
+    Args:
+        client: The worker's main client.
+        name: The worker's name, by which runs invite it.
+        hosts: The addresses of the ZooKeeper servers.
+        folder: The folder for the guests' disks. Each run gets a subfolder, which is removed with the run.
+
+    Attributes:
+        start: Call it to start watching in the background.
+    """
 
     def __init__(self, client: KazooClient, name: str, hosts: str, folder: Path) -> None:
         self._client = client
         self._name = name
         self._hosts = hosts
-        self._folder = folder  # for the guests' disks, one folder for each run; gone with the run
+        self._folder = folder
         self._guests: dict[str, Guest] = {}
         self._known: set[str] = set()
         self._reconciler = Reconciler(client, "invitations", self._look, not_now=_NOT_NOW)
@@ -186,7 +214,7 @@ class Guests:
         self._endings = eventlet.GreenPool(2 * MOST_GUESTS)
 
     def stop(self) -> None:
-        """End all of them; their folders stay, as a crashed pod's do, until their runs are over."""
+        """Stop all guests. Their folders are kept, as after a crash, until their runs are over."""
         self._reconciler.stop()
         for guest in self._guests.values():
             self._endings.spawn_n(guest.stop)
@@ -203,8 +231,8 @@ class Guests:
             self._end(self._guests[run_id])
         invitation = paths.cast(self._name)
         new = runs - self._known
-        asked = [(run_id, self._client.exists_async(paths.run(run_id) + invitation)) for run_id in new]
-        for run_id, result in asked:
+        checks = [(run_id, self._client.exists_async(paths.run(run_id) + invitation)) for run_id in new]
+        for run_id, result in checks:
             if zk.wait(result, deadline) is not None:
                 self._accept(run_id)
             self._known.add(run_id)
@@ -214,10 +242,10 @@ class Guests:
     def _accept(self, run_id: str) -> None:
         if len(self._guests) >= MOST_GUESTS:
             log.warning("%s: invited to %s, but has %d guests already", self._name, run_id, MOST_GUESTS)
-            why = f"{self._name} has {MOST_GUESTS} demos as its guests already: wait until one has ended"
-            said = Report(incarnation="declined", machine=this_machine(), declined=why)
+            reason = f"{self._name} has {MOST_GUESTS} demos as its guests already: wait until one has ended"
+            report = Report(incarnation="declined", machine=this_machine(), declined=reason)
             with suppress(NoNodeError):  # the run is over
-                put_ephemeral(self._client, paths.run(run_id) + paths.here(self._name), said.to_bytes())
+                put_ephemeral(self._client, paths.run(run_id) + paths.here(self._name), report.to_bytes())
             return
         log.info("%s: a guest of %s", self._name, run_id)
         folder = self._folder / run_id
@@ -238,10 +266,10 @@ class Guests:
 
 
 def _sweep(folder: Path, runs: set[str]) -> None:
-    """Remove the disks of runs that are over: their guests died before they could."""
-    for left in folder.iterdir() if folder.is_dir() else ():
-        if left.name not in runs:
-            _remove(left)
+    """Remove the folders of finished runs, which are left behind if a guest dies before it can clean up."""
+    for run_folder in folder.iterdir() if folder.is_dir() else ():
+        if run_folder.name not in runs:
+            _remove(run_folder)
 
 
 def _remove(folder: Path) -> None:

@@ -1,11 +1,12 @@
-"""The pod's ``role=master`` label, which the notes' ``master-service`` selects by.
+"""This module maintains the pod's ``role=master`` label, which the Service ``master-service`` selects.
 
-The label follows the role; it decides nothing. A pod that is paused can't take its own off, and a request
-that the service then sends there is turned away with 403: who leads is what ``/epoch`` says.
+The label only reflects the role. ``/epoch`` decides which pod is the master. A paused pod cannot remove
+its own label, so the Service may still route a request to it. That request is rejected with status 403.
 
-Setting it is one PATCH to the Kubernetes API, by the standard library: all that a pod ever asks of it. Every
-pod finds the API's address in its environment, and in a folder the token that says who it is and the
-certificate of the API's CA (Kubernetes' documentation, "Accessing the Kubernetes API from a Pod").
+Setting the label takes one PATCH request, the only call that a pod makes to the Kubernetes API, so this
+module uses the standard library. A pod finds the API's address in its environment. Its service account
+token and the certificate of the API's CA are in a mounted folder (Kubernetes documentation, "Accessing the
+Kubernetes API from a Pod").
 """
 
 import json
@@ -29,33 +30,43 @@ from app.zookeeper import client as zk
 
 log = logging.getLogger(__name__)
 
-# The pause before it is tried again: doubled each time: a person grants the right that is missing.
+# The pause before a retry, in seconds. It doubles each time, because a missing permission needs a person to
+# grant it.
 _FIRST_PAUSE_S, _LONGEST_PAUSE_S = 2.0, 60.0
 
 # Where Kubernetes mounts the token and the certificate.
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
-# For a connection, and for each silence after it.
+# The timeout for connecting, and for each later wait on the socket.
 _TIMEOUT_S = 5.0
-# An answer is some kilobytes: the pod, or why not. What is quoted of it fits in a line of a log.
+# Limits on a response, which is normally a few kilobytes, and on the part that is quoted in a log line.
 _MOST_BYTES, _MOST_LETTERS = 1 << 20, 200
 
 
 @dataclass(frozen=True, slots=True)
 class OwnPod:
-    """This pod, as the API knows it."""
+    """This pod, as an object of the Kubernetes API.
+
+    Attributes:
+        name: The pod's name.
+        at: The pod's namespace and the API's address.
+        account: The service account folder, which contains ``token`` and ``ca.crt``.
+    """
 
     name: str
-    at: Kubernetes  # its namespace, and where the API listens
-    account: Path = ACCOUNT  # with ``token`` and ``ca.crt``
+    at: Kubernetes
+    account: Path = ACCOUNT
 
     def set_label(self, label: str, value: str | None) -> None:
-        """Set or, with None, remove one label of this pod. Blocks: for a thread.
+        """Set one label of this pod, or remove it if ``value`` is None.
 
-        Raises OSError, with a sentence that says what is wrong and what to do. After a timeout it is unknown
-        whether the label was set; to set it again does no harm.
+        This method blocks, so run it in an operating system thread.
+
+        Raises:
+            OSError: The request failed. The message says what is wrong and what to do. After a timeout,
+                the label may have been set, and it is safe to try again.
         """
         try:
-            status, answer = self._patch({"metadata": {"labels": {label: value}}})
+            status, body = self._patch({"metadata": {"labels": {label: value}}})
         except ssl.SSLCertVerificationError as error:
             message = f"{self._api} is not who {self.account}/ca.crt vouches for ({error.verify_message})"
             raise OSError(message) from error
@@ -66,9 +77,9 @@ class OwnPod:
             raise OSError(f"{self._api} gives no answer ({str(error) or type(error).__name__})") from error
         if status == 403:
             remedy = "kubectl apply -f k8s/rbac.yaml, in the pod's namespace, grants the right"
-            raise OSError(f"{remedy} ({_said(answer)})")
+            raise OSError(f"{remedy} ({_said(body)})")
         if not 200 <= status < 300:
-            raise OSError(f"{self._api} answers {status} ({_said(answer)})")
+            raise OSError(f"{self._api} answers {status} ({_said(body)})")
 
     @property
     def _api(self) -> str:
@@ -81,23 +92,23 @@ class OwnPod:
             "Content-Type": "application/merge-patch+json",
         }
         path = f"/api/v1/namespaces/{quote(self.at.namespace)}/pods/{quote(self.name)}"
-        context = ssl.create_default_context(cafile=str(self.account / "ca.crt"))  # and no other CA
+        context = ssl.create_default_context(cafile=str(self.account / "ca.crt"))  # trust only this CA
         # From 3.13 on Python asks for key usage and key identifiers, too, as RFC 5280 does. Clusters that
         # were made before have CAs without them, valid for ten years (kubernetes-client/python#2394).
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         connection = HTTPSConnection(self.at.host, self.at.port, timeout=_TIMEOUT_S, context=context)
         try:
             connection.request("PATCH", path, json.dumps(change), headers)
-            answer = connection.getresponse()
-            return answer.status, answer.read(_MOST_BYTES)
+            response = connection.getresponse()
+            return response.status, response.read(_MOST_BYTES)
         finally:
             connection.close()
 
 
-def _said(answer: bytes) -> str:
-    """What the API says is wrong: its Status' message, if it is one."""
+def _said(body: bytes) -> str:
+    """Return the message of the API's ``Status`` response, shortened to one line."""
     try:
-        status = json.loads(answer)
+        status = json.loads(body)
         message = status.get("message") if isinstance(status, dict) else None
     except (ValueError, RecursionError):
         message = None
@@ -105,21 +116,29 @@ def _said(answer: bytes) -> str:
 
 
 class RoleLabel:
-    """Sets or removes the label of this pod, in the background, until it is as wanted."""
+    """Sets or removes this pod's role label in the background, and retries until it succeeds.
+
+    Args:
+        pod: This pod. It is None outside Kubernetes, where there is no label.
+        on_trouble: Called when ``trouble`` changes.
+
+    Attributes:
+        trouble: Why the label could not be updated and what to do about it, or None.
+    """
 
     def __init__(self, pod: OwnPod | None, on_trouble: Notify = lambda: None) -> None:
-        self.trouble: str | None = None  # why the label is not as wanted, and what to do
+        self.trouble: str | None = None
         self._on_trouble = on_trouble
-        self._pod = pod  # None outside Kubernetes, where there is no label
+        self._pod = pod
         self._wanted: bool | None = None
-        self._is: bool | None = None  # as far as we know; a restarted container may find an old one
+        self._is: bool | None = None  # None if unknown: a restarted container may have an old label
         self._thread: Any = None
-        self._news: Any = event.Event()  # that another label is wanted: it ends a pause
+        self._news: Any = event.Event()  # sent when the wanted label changes, to end a pause
         if pod is None:
             log.info("outside Kubernetes: no role label")
 
     def set(self, *, leads: bool) -> None:
-        """What the label should say from now on. Never blocks."""
+        """Request that the label be present if ``leads`` is True, and absent otherwise. This never blocks."""
         if self._pod is None or leads == self._wanted:
             return
         self._wanted = leads
@@ -129,7 +148,7 @@ class RoleLabel:
             self._thread = eventlet.spawn(self._make_it_so, self._pod)
 
     def settle(self, deadline_s: float) -> None:
-        """Wait until it is as wanted, at most this long: at an orderly end."""
+        """Wait up to ``deadline_s`` seconds for the label to be updated. Call this during shutdown."""
         with eventlet.Timeout(deadline_s, False):
             if self._thread is not None:
                 self._thread.wait()
@@ -142,11 +161,11 @@ class RoleLabel:
             try:
                 tpool.execute(pod.set_label, "role", "master" if wanted else None)
             except OSError as error:
-                self._is = None  # without an answer it may be set all the same
-                sentence = f"the role label can't be set, so master-service leads nobody to the page: {error}"
-                if sentence != self.trouble:  # once for each reason: a class's log stays readable all day
-                    log.warning("%s; it is tried again by itself", sentence)
-                    self.trouble = sentence
+                self._is = None  # the label may have been set despite the error
+                message = f"the role label can't be set, so master-service leads nobody to the page: {error}"
+                if message != self.trouble:  # log each reason once, to keep the log readable
+                    log.warning("%s; it is tried again by itself", message)
+                    self.trouble = message
                     self._on_trouble()
                 self._news.wait(timeout=zk.jittered(pause_s))
                 pause_s = min(2 * pause_s, _LONGEST_PAUSE_S)

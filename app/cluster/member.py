@@ -1,6 +1,7 @@
-"""One member of a primary-backup pair: a client, a disk, and the role that the election gives it.
+"""This module connects the election to the primary-backup protocol.
 
-The same in a demo's participant and in a worker. Roles are taken, never configured.
+A member has a client and a disk, and runs a ``Primary`` or a ``Backup`` as the election decides. Roles are
+never configured. Workers and the demos' participants use the same class.
 """
 
 import logging
@@ -19,8 +20,8 @@ from app.signatures import Arguments, translating_arguments
 
 log = logging.getLogger(__name__)
 
-# To have a payload that isn't to be had: while the primary puts its shared copy right that takes seconds, and
-# who claims to be a transaction and is none must not keep everybody without a backup.
+# Attempts to get an unavailable payload before joining without it. The primary needs a few seconds to repair
+# its shared copy, but a bogus transaction must not leave the cluster without a backup forever.
 _TRIES = 3
 
 
@@ -32,20 +33,25 @@ def _translate_release_12_call(arguments: tuple[Any, ...], keywords: dict[str, A
 
 @translating_arguments(_translate_release_12_call)
 class Member:
-    """Stands for election, and is primary or backup in its turn. Call ``election.prepare`` first.
+    """A participant that joins the election and acts as the primary or the backup when it gets that role.
+
+    Call ``election.prepare`` before starting a member.
 
     Args:
-        client: the member's own connected client.
-        name: its name in the election and on its ACKs.
-        disk: where it keeps its copies.
-        machine: the machine that it runs on, if known. The backup should run on another one than the primary.
-        ack_timeout_s: how long it waits for an ACK as the primary.
-        on_step: called after each step of a transaction; must return quickly.
-        on_change: called when its role may have changed; must return quickly.
-        expire_records: passed on to :class:`Primary`.
+        client: The member's own connected client.
+        name: Its name in the election and on its ACKs.
+        disk: Where it keeps its copies.
+        machine: The machine that it runs on, if known. The backup should not share the primary's machine.
+        ack_timeout_s: Seconds that it waits for an ACK when it is the primary.
+        on_step: Called after each step of a transaction. It must return quickly.
+        on_change: Called when its role may have changed. It must return quickly.
+        expire_records: Passed on to :class:`Primary`.
 
     Attributes:
-        start: call it to join the election. The member then takes the role that the election assigns.
+        start: Call it to join the election. The member then takes the role that the election assigns.
+        leadership: Its ``Primary`` until it is deposed, even while it is disconnected. Otherwise None.
+        backup: Its ``Backup`` while it has that role. Otherwise None.
+        lost: The committed transactions whose payloads it could not get when it took over, and still lacks.
     """
 
     name: str
@@ -70,32 +76,31 @@ class Member:
         self.machine, self.ack_timeout_s = machine, ack_timeout_s
         self.on_step, self.on_change = on_step, on_change
         self._expire_records = expire_records
-        # The primary that this member is until it is deposed; while its connection is away, too.
         self.leadership: Primary | None = None
         self.backup: Backup | None = None
         self._acting = False
-        self._tries: dict[str, int] = {}  # to have what was missing when we last caught up
-        self.lost: list[str] = []  # committed transactions whose payload could be had nowhere on taking over
+        self._tries: dict[str, int] = {}  # failed attempts for each payload that is still missing
+        self.lost: list[str] = []
         roles = Roles(self._lead, self._back_up, self._join, self._stand_by, self._pause)
         self._candidate = Candidate(self._client, self.name, roles, self.machine)
         self.start = self._candidate.start
 
     def stop(self) -> None:
-        """Stop acting. The seat goes with the session, which is the caller's."""
+        """Give up any role and stop taking part. The seat stays until the caller ends the session."""
         self._candidate.stop()
         self._stand_by()
 
     @property
     def primary(self) -> Primary | None:
-        """The primary that this member is, while it is and while its connection holds."""
+        """This member's ``Primary`` while it has that role and is connected. Otherwise None."""
         return self.leadership if self._acting else None
 
-    # -- roles, called from the candidate's green thread --
+    # -- Role callbacks, which run in the candidate's green thread --
 
     def _lead(self, epoch: Epoch, previous: Epoch) -> None:
         self._end_backup()
         if self.leadership is not None and self.leadership.epoch.primary_seat == epoch.primary_seat:
-            self.leadership.epoch = epoch  # we still lead; the backup may be another
+            self.leadership.epoch = epoch  # still the primary, but the backup may have changed
             self._acting = True
         else:
             primary = Primary(
@@ -106,10 +111,10 @@ class Member:
                 on_step=self.on_step,
                 expire_records=self._expire_records,
             )
-            self.lost = primary.take_over(previous)  # InDoubt is the candidate's: it looks again
+            self.lost = primary.take_over(previous)  # on InDoubt, the candidate retries
             self.leadership, self._acting = primary, True
         self.on_change()
-        self.leadership.drop_the_aborted()  # without a reply the candidate looks again
+        self.leadership.drop_the_aborted()  # if ZooKeeper does not reply, the candidate retries
         if epoch.backup is not None:  # copying must not delay the recording of a backup
             self.lost = self.leadership.fetch_missing(self.lost)
 
@@ -123,7 +128,11 @@ class Member:
         self.on_change()
 
     def _join(self, epoch: Epoch) -> None:
-        """Catch up, but for what is nowhere after some tries. Raises PayloadUnavailable: we try again."""
+        """Copy all payloads to become the backup. A payload that is unavailable ``_TRIES`` times is skipped.
+
+        Raises:
+            PayloadUnavailable: A payload is unavailable and has tries left. The candidate then calls again.
+        """
         self._end_backup()
         missing = Backup(self._client, self._disk, epoch, self.name, on_step=self.on_step).catch_up()
         self._tries = {job_id: self._tries.get(job_id, 0) + 1 for job_id in missing}
@@ -138,7 +147,7 @@ class Member:
         self.on_change()
 
     def _pause(self) -> None:
-        self._acting = False  # a backup may go on copying: its ACKs are checked against the epoch anyway
+        self._acting = False  # a backup may keep copying, because its ACKs are fenced by the epoch
         self.on_change()
 
     def _end_backup(self) -> None:

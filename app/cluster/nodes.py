@@ -1,12 +1,13 @@
-"""Who is there: the members, as the ephemeral znodes under ``/nodes`` say, and the replicas' hosts.
+"""This module tracks which workers are alive, and assigns the quorum replicas to them.
 
-A pod that dies is in there until its session has expired; that is the only failure detector there is, and it
-may be wrong: a pod that pauses is taken for dead. What must not go wrong for that is fenced elsewhere.
+A worker is alive while it has an ephemeral znode under ``/nodes``. A dead pod stays listed until its
+session expires. Session expiry is the only failure detector, and it can be wrong, because a paused pod
+looks dead. Operations that must stay safe in that case are fenced elsewhere.
 
-Which worker hosts which replica is taken, never configured. Each of the five slots is the ephemeral znode
-``/hosts/<i>``. A worker takes the lowest that is free and keeps it while its session lives; a sixth worker
-waits until one is. What replica i holds stays in its znode, as on a disk that the next host of slot i mounts:
-stale, perhaps, and never empty.
+Replicas are not assigned by configuration. Each of the five replicas has a *slot*, the ephemeral znode
+``/hosts/<i>``. A worker takes the lowest free slot and keeps it while its session lasts. A sixth worker
+waits until a slot is free. The data of replica i stays in its own znode, like a disk that the next host of
+slot i mounts. That data may be stale, but a change of host never empties it.
 """
 
 import logging
@@ -31,7 +32,17 @@ _NUMBERED = re.compile(rf"-([1-{N}])$")
 
 
 class Nodes:
-    """Follows ``/nodes``. ``live``: the names of all who are there, as far as we have heard."""
+    """A view of the live workers, kept up to date by watching ``/nodes``.
+
+    Args:
+        client: A connected client.
+        on_change: Called after ``live`` has changed.
+
+    Attributes:
+        live: The names of the live workers, as last read.
+        start: Call it to start watching in the background.
+        stop: Call it to stop watching.
+    """
 
     def __init__(self, client: KazooClient, on_change: Notify) -> None:
         self._client = client
@@ -48,7 +59,7 @@ class Nodes:
 
 
 def _held(client: KazooClient, watch: Any = None) -> dict[str, bytes]:
-    """The nodes that a session holds. Raises as :func:`children`."""
+    """Return the data of the znodes under ``/nodes`` that a session owns. Raises as :func:`children` does."""
     deadline = zk.Deadline(zk.STEP_S)
     names = sorted(paths.usable(children(client, paths.NODES, deadline, watch)))
     nodes = zk.get_all(client, [paths.node(name) for name in names], deadline)
@@ -56,30 +67,41 @@ def _held(client: KazooClient, watch: Any = None) -> dict[str, bytes]:
 
 
 def described(client: KazooClient) -> dict[str, dict[str, Any]]:
-    """What every node says of itself now. Raises as :func:`children`."""
-    return {name: told for name, data in _held(client).items() if (told := told_by(data)) is not None}
+    """Return the status that each live worker currently reports, by name. Raises as :func:`children` does."""
+    return {name: status for name, data in _held(client).items() if (status := told_by(data)) is not None}
 
 
 def told_by(data: bytes) -> dict[str, Any] | None:
-    """What a worker says of itself in these bytes; None if they aren't a worker's."""
+    """Parse the status in a worker's znode. Return None if the data is not a JSON object."""
     with suppress(Malformed):
         return json_object(data)
     return None
 
 
 class Slot:
-    """Takes a replica slot, and another if it is lost."""
+    """A worker's claim on one replica slot. It takes a free slot, and takes another if that one is lost.
+
+    Args:
+        client: The worker's client. The slot is released when its session ends.
+        name: The worker's name, which is stored in the slot's znode.
+        on_change: Called after ``number`` has changed.
+        by_number: Whether to prefer the slot that the name ends with, so that "worker-3" tries slot 3 first.
+
+    Attributes:
+        number: The slot that this worker holds, from 1 to N, or None.
+        start: Call it to start claiming a slot in the background.
+        stop: Call it to stop claiming. The slot is held until the session ends.
+    """
 
     def __init__(self, client: KazooClient, name: str, on_change: Notify, *, by_number: bool = False) -> None:
         self._client = client
         self._name = name.encode()
-        # Worker-3 takes slot 3 before a lower one.
         numbered = _NUMBERED.search(name) if by_number else None
         self._preferred = int(numbered[1]) if numbered else None
         self._on_change = on_change
         self._reconciler = Reconciler(client, "a replica slot", self._have_one)
-        self.start, self.stop = self._reconciler.start, self._reconciler.stop  # the session ends the znode
-        self.number: int | None = None  # the slot that it holds (1..N)
+        self.start, self.stop = self._reconciler.start, self._reconciler.stop
+        self.number: int | None = None
 
     def _have_one(self) -> None:
         deadline = zk.Deadline(zk.STEP_S)
@@ -89,27 +111,33 @@ class Slot:
         free = set(range(1, N + 1)) - taken
         for index in sorted(free, key=lambda index: (index != self._preferred, index)):
             if self.number is None:
-                with suppress(NodeExistsError):  # another was first
-                    made = self._client.create_async(paths.host(index), self._name, ephemeral=True)
-                    zk.wait(made, deadline)
+                with suppress(NodeExistsError):  # another worker took it first
+                    request = self._client.create_async(paths.host(index), self._name, ephemeral=True)
+                    zk.wait(request, deadline)
                     self.number = index
         if self.number != before:
             log.info("%s hosts replica %s", self._name.decode(), self.number)
             self._on_change()
 
     def _mine(self, taken: set[int], deadline: zk.Deadline) -> int | None:
-        """The slot that this session holds. One that a former session of ours left behind is freed."""
-        for indexes in (sorted(taken & {self.number}), sorted(taken)):  # mostly the first will do
+        """Return the slot that this session holds, or None.
+
+        A slot left by this worker's previous session is deleted, and removed from ``taken``.
+        """
+        for indexes in (
+            sorted(taken & {self.number}),
+            sorted(taken),
+        ):  # checking the known slot is usually enough
             found = zk.get_all(self._client, [paths.host(index) for index in indexes], deadline)
-            mine = zk.session_id(self._client)  # known again by now, if the connection was lost
+            session = zk.session_id(self._client)  # after the read, so that a lost connection is back
             hosts = [(index, *node) for index, node in zip(indexes, found, strict=True) if node is not None]
             for index, name, stat in hosts:
-                if name == self._name and stat.ephemeralOwner != mine:
-                    gone = self._client.delete_async(paths.host(index), version=stat.version)
+                if name == self._name and stat.ephemeralOwner != session:
+                    deletion = self._client.delete_async(paths.host(index), version=stat.version)
                     with suppress(BadVersionError, Unreadable):
                         with suppress(NoNodeError):  # that session has just ended
-                            zk.wait(gone, deadline)
+                            zk.wait(deletion, deadline)
                         taken.discard(index)
-            if own := [index for index, _, stat in hosts if stat.ephemeralOwner == mine]:
-                return own[0]
+            if own_slots := [index for index, _, stat in hosts if stat.ephemeralOwner == session]:
+                return own_slots[0]
         return None

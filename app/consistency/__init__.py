@@ -1,1 +1,1 @@
-"""The lesson: one protocol a file, readable from top to bottom."""
+"""This package contains the three replication protocols, one in each file, and their naive versions."""

@@ -1,16 +1,26 @@
-"""The notes' listings, step by step: the counterexample. Don't build on any of this.
+"""This module contains the naive versions of the three protocols, as listed in the course notes.
 
-Each class takes the listing's decisions, and reaches ZooKeeper through the same clients and links as the full
-protocol: so what breaks is the decision and nothing else. Where ours deviates, and why:
+They are deliberately flawed counterexamples. Do not build on them.
 
-    theirs                                          ours, and why
-    ``eval`` of the configuration                   JSON: theirs runs whatever is written there, in every pod
-    looks for the ACK every half second, for 10 s   a watch, and a patience that is an option: demos are short
-    prints "Aborting transaction!", and raises      raises Refused with their sentence: it reads as "no"
-    a replica is a znode, and never fails           it is served while its host lives: else there is no lesson
-    asks and sets one replica after the other       asks all at once: a dead one costs one timeout, not five
-    under W, "rollback logic required here"         puts back what was there, to show what that does
-    returns False, or None                          raises Refused: the checker must hear how it ended
+Each class makes the same decisions as its listing, but reaches ZooKeeper through the same clients and
+connections as the full protocol. A violation is therefore caused by those decisions and by nothing else.
+
+The code differs from the listings in these ways:
+
+- The listing calls ``eval`` on the configuration. This code parses JSON, because ``eval`` would run
+  whatever is written to the znode, in every pod.
+- The listing polls for the ACK every half second, for 10 seconds. This code uses a watch and a
+  configurable timeout, to keep the demos short.
+- After the timeout, the listing prints "Aborting transaction!" and raises an exception. This code raises
+  ``Refused`` with the listing's message, because a client reads that message as a definite failure.
+- In the listing, a replica is a znode that never fails. Here it is served only while its host is alive,
+  because there would be nothing to learn without failures.
+- The listing reads and sets one replica after the other. This code reads them concurrently, so dead
+  replicas cost one timeout and not five.
+- With fewer than W acknowledgements, the listing says "rollback logic required here". This code restores
+  the old values, to show what a rollback does.
+- The listing returns False or None on failure. This code raises ``Refused``, because the checker needs to
+  know the outcome.
 """
 
 import logging
@@ -35,78 +45,101 @@ from app.zookeeper import client as zk, paths
 log = logging.getLogger(__name__)
 
 
-# --- eventual: a blind publisher --------------------------------------------------------------------------
+# --- Eventual consistency: an unconditional write ---------------------------------------------------------
 
 
 class BlindPublisher:
-    """Reads the configuration, changes its own copy, and sets the znode whatever has happened since."""
+    """A naive publisher that overwrites the configuration without checking whether it has changed."""
 
     def __init__(self, client: KazooClient) -> None:
         self._client = client
         self._copy: dict[str, JsonValue] = {}
 
     def read(self) -> dict[str, JsonValue]:
-        """Take what is there now as its own copy."""
+        """Read the configuration, remember it as the base for :meth:`push`, and return it."""
         data, _ = zk.wait(self._client.get_async(paths.CONFIG), zk.Deadline(zk.STEP_S))
         self._copy = eventual.parse(data)
         return self._copy
 
     def push(self, change: Mapping[str, JsonValue]) -> int:
-        """Returns the zxid of the write. No version is given, so another's change is overwritten unseen."""
+        """Write the last configuration read, updated with ``change``, and return the zxid of the write.
+
+        The set is unconditional, so it silently overwrites any update made since :meth:`read`.
+        """
         return overwrite(self._client, eventual.encoded({**self._copy, **change}))
 
 
 def overwrite(client: KazooClient, data: bytes) -> int:
-    """Set the configuration znode to these bytes, whatever is there; returns the zxid of the write."""
+    """Set the configuration znode to ``data`` unconditionally, and return the zxid of the write."""
     deadline = zk.Deadline(zk.STEP_S)
     zk.ensure(client, (paths.CONFIG,), deadline)
     return int(zk.wait(client.set_async(paths.CONFIG, data), deadline).mzxid)
 
 
-# --- primary-backup: a timeout taken for a decision -------------------------------------------------------
+# --- Primary-backup: a timeout treated as an abort --------------------------------------------------------
 
 
 TIMEOUT = "Synchronous Backup Timeout. Transaction Volatile!"
 
 
 class NotesPrimary:
-    """Publishes, waits for any ACK, and takes a timeout for a decision, of which the store knows nothing."""
+    """A naive primary that accepts any ACK, and treats a timeout as an abort without recording it.
+
+    Args:
+        client: A connected client.
+        ack_timeout_s: Seconds to wait for the backup's ACK.
+    """
 
     def __init__(self, client: KazooClient, *, ack_timeout_s: float) -> None:
         self._client = client
         self._ack_timeout_s = ack_timeout_s
 
     def submit(self, payload: bytes, job_id: str | None = None) -> str:
-        """Returns the id. Raises Refused on a timeout, although the record stays and may be acknowledged."""
+        """Publish a payload, wait for an ACK, and return the transaction's id.
+
+        Args:
+            payload: The data to store.
+            job_id: The transaction's id. The default is a new UUID.
+
+        Raises:
+            Refused: No ACK arrived in time. This is the flaw: the record stays, and the backup may still
+                acknowledge it.
+        """
         job_id = job_id or str(uuid.uuid4())
-        patience = zk.Deadline(self._ack_timeout_s)
+        deadline = zk.Deadline(self._ack_timeout_s)
         changed: Any = queue.LightQueue()
-        zk.wait(self._client.create_async(paths.job(job_id), payload), patience)
+        zk.wait(self._client.create_async(paths.job(job_id), payload), deadline)
         try:
             ack = self._client.exists_async(paths.backup_ack(job_id), watch=changed.put)
-            if zk.wait(ack, patience) is None:
-                changed.get(timeout=patience.left_s)
+            if zk.wait(ack, deadline) is None:
+                changed.get(timeout=deadline.left_s)
         except queue.Empty:
             raise Refused(TIMEOUT) from None
         return job_id
 
 
 class NotesBackup:
-    """Acknowledges whatever it finds, old or new, without writing it to any disk."""
+    """A naive backup that acknowledges every record it finds, however old, without writing it to disk.
+
+    Attributes:
+        acknowledged: The acknowledged payloads by transaction id. They are only in memory.
+    """
 
     def __init__(self, client: KazooClient, name: str) -> None:
         self._client = client
         self._name = name
         self._inbox: Any = queue.LightQueue()
         self._thread: Any = None
-        self.acknowledged: dict[str, bytes] = {}  # id -> payload, in memory: gone with the process
+        self.acknowledged: dict[str, bytes] = {}
 
     def start(self) -> None:
+        """Start watching ``/jobs`` in a green thread."""
         self._client.add_listener(self._on_state)
         self._thread = eventlet.spawn(self._follow)
         self._inbox.put(None)
 
     def stop(self) -> None:
+        """Stop watching ``/jobs``."""
         self._client.remove_listener(self._on_state)
         if self._thread is not None:
             self._thread.kill()
@@ -120,8 +153,8 @@ class NotesBackup:
             self._inbox.get()
             try:
                 deadline = zk.Deadline(zk.STEP_S)
-                asked = self._client.get_children_async(paths.JOBS, watch=self._inbox.put)
-                for job_id in zk.wait(asked, deadline):
+                request = self._client.get_children_async(paths.JOBS, watch=self._inbox.put)
+                for job_id in zk.wait(request, deadline):
                     if job_id not in self.acknowledged:
                         self._acknowledge(job_id, deadline)
             except zk.NO_REPLY as error:
@@ -136,21 +169,29 @@ class NotesBackup:
         self.acknowledged[job_id] = payload
 
 
-# --- quorum: a replica's own version taken for a clock ----------------------------------------------------
+# --- Quorum: a znode's version treated as the object's version --------------------------------------------
 
 
 class NotesRegister(Register):
-    """N-W-R over znodes whose *own* versions are compared; made and closed as the full register.
+    """A naive quorum register that compares the replicas' own znode versions.
 
-    A znode's version counts the writes to that replica, not to the object. Replicas that missed different
-    writes then show equal versions with different values, and the first one asked wins.
+    A znode's version counts the writes to that replica, not the writes to the object. Replicas that missed
+    different writes can therefore report equal versions with different values. The read then returns the
+    value of the first of them, which may be stale.
+
+    The constructor and :meth:`close` are those of :class:`Register`.
     """
 
     def create(self) -> bool:
+        """Create all N replicas with empty data. Return False if the object already exists."""
         return self._replicas.create(b"", zk.Deadline(self._timeout_s))
 
     def write(self, value: bytes) -> Version:
-        """Set each replica with ``version=stat.version``; returns the greatest. Raises Refused under W."""
+        """Set each reachable replica with ``version=stat.version``, and return the greatest new version.
+
+        Raises:
+            Refused: Fewer than W replicas stored the value, and a rollback was attempted.
+        """
         deadline = zk.Deadline(self._timeout_s)
         before: dict[int, bytes] = {}
         greatest = UNWRITTEN.version
@@ -166,36 +207,41 @@ class NotesRegister(Register):
         return greatest
 
     def _roll_back(self, before: Mapping[int, bytes]) -> None:
-        """The notes' "rollback logic required here", done naively: put back what was there.
+        """Restore the old values, as a naive reading of the notes' "rollback logic required here".
 
-        It is just another racing write. A reader may have returned the value already, a replica may have
-        died meanwhile, and another writer's value may be the one that is overwritten.
+        A rollback is one more write that races with the others. A reader may have returned the new value
+        already, a replica may have died in the meantime, and the rollback may overwrite another writer's
+        value.
         """
         deadline = zk.Deadline(self._timeout_s)
         for index, data in before.items():
             self._replicas.store(index, data, -1, deadline)
 
     def read(self) -> Versioned:
-        """That of the greatest znode version among replicas 1 to R, and no others."""
+        """Return the value with the greatest znode version among replicas 1 to R.
+
+        Raises:
+            Refused: One of these replicas did not respond. No other replica is asked.
+        """
         answers = self._ask(self._quorum.r, zk.Deadline(self._timeout_s))
         if len(answers) < self._quorum.r:
             raise Refused(f"{len(answers)} of replicas 1 to {self._quorum.r} answered, and no other is asked")
-        return max(answers.values(), key=lambda held: held.version)  # of equals, the first
+        return max(answers.values(), key=lambda held: held.version)  # on a tie, max() takes the first
 
     def _ask(self, last: int, deadline: zk.Deadline) -> dict[int, Versioned]:
-        """What replicas 1 to ``last`` hold, without those that don't answer."""
+        """Read replicas 1 to ``last`` concurrently, and return the values of those that respond."""
         pool = eventlet.GreenPool(last)
         answers = pool.imap(lambda index: (index, self._replicas.read(index, deadline)), range(1, last + 1))
-        heard = {
+        values = {
             index: as_noted(found.znode_version, found.data)
             for index, found in answers
             if isinstance(found, ZnodeValue)
         }
-        for index, held in heard.items():
+        for index, held in values.items():
             self._on_answer(index, held)
-        return heard
+        return values
 
 
 def as_noted(znode_version: int, data: bytes) -> Versioned:
-    """What a replica holds, as the notes' protocol sees it: no write has an id."""
+    """Return a replica's content as the naive version sees it: the znode version, and no write id."""
     return Versioned(Version(znode_version, ""), data)

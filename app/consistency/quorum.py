@@ -253,11 +253,14 @@ class Register:
     def write(self, value: bytes) -> Version:
         """Store a value on W replicas, under a version greater than that of every completed write.
 
+        The query phase waits for max(R, W) responses. R responses determine the next version. Requiring W
+        as well means that a write with too few available replicas is refused before it sends the value.
+
         A write that reaches too few replicas is never rolled back. A reader may have returned the value
         already, and a rollback would be one more write that races with the others.
 
         Args:
-            value: The new value. It must fit into a znode, which holds a little less than 1 MB.
+            value: The new value. It must fit into a znode, which holds a little less than 1 MiB.
 
         Returns:
             The version of this write.

@@ -1,1 +1,5 @@
-"""What the protocols need: transactions, fencing, disk; versions and replicas; announcement."""
+"""This package contains the storage and ZooKeeper code that the protocols are built on.
+
+Primary-backup uses ``transactions``, ``fencing`` and ``disk``. The quorum protocol uses ``versions`` and
+``replicas``, and ``observed`` inspects its replicas. Eventual consistency uses ``announcement``.
+"""

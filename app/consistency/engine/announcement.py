@@ -1,4 +1,4 @@
-"""A participant's own ephemeral znode: it is there as long as the session, and says what its owner does."""
+"""This module publishes a participant's state in an ephemeral znode, which lasts as long as its session."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -11,64 +11,82 @@ from app.errors import Refused
 from app.zookeeper import client as zk
 from app.zookeeper.reconcile import Reconciler
 
-# Several changes in a row are announced once, and the news of a value doesn't compete with the value on its
-# way to the other copies.
+# The delay combines several changes into one write. It also keeps the announcement of a value from competing
+# with the delivery of that value to the other replicas.
 _AFTER_S = 0.05
-# No root: the run is over, or has not begun.
+# Errors that are retried. NoNodeError means that the run's root znode is gone or does not exist yet.
 _NOT_NOW = (*zk.NO_REPLY, NoNodeError, Refused)
 
 
 class Announcement:
-    """Keeps ``path`` saying what ``describe`` returns: after each :meth:`wake`, and in each new session."""
+    """Keeps an ephemeral znode up to date with the result of ``describe``.
+
+    The znode is written after each :meth:`wake` that changes its data, and in each new session. It is also
+    restored if another client changes or deletes it.
+
+    Args:
+        client: A connected client. The znode disappears when the caller ends the client's session.
+        path: The znode's path. No other participant may write it.
+        describe: Returns the current data for the znode. It must return quickly, and may raise Refused.
+        after_s: Seconds between a change and its announcement, with 25% jitter.
+
+    Attributes:
+        start: Call it to start updating the znode in the background.
+        stop: Call it to stop updating the znode. It does not delete the znode.
+    """
 
     def __init__(
         self, client: KazooClient, path: str, describe: Callable[[], bytes], *, after_s: float = _AFTER_S
     ) -> None:
         self._client = client
-        self._path = path  # no other participant writes it
-        self._describe = describe  # the znode's bytes now; must return quickly, and may raise Refused
-        self._after_s = after_s  # from a change to its announcement, give or take a quarter
+        self._path = path
+        self._describe = describe
+        self._after_s = after_s
         self._said = b""
-        self._written: tuple[int | None, int] | None = None  # (session, zxid), if answered
-        self._due = True  # what it says may be old
+        self._written: tuple[int | None, int] | None = None  # (session, zxid) of the last confirmed write
+        self._due = True  # whether the znode's data may be out of date
         self._reconciler = Reconciler(client, path, self._announce, not_now=_NOT_NOW)
-        # The session, and so the znode, is its owner's to end.
         self.start, self.stop = self._reconciler.start, self._reconciler.stop
 
     def wake(self) -> None:
-        """What ``describe`` returns may have changed. Never blocks."""
+        """Signal that the result of ``describe`` may have changed. This method never blocks."""
         self._due = True
         self._reconciler.wake()
 
     def _announce(self) -> None:
         eventlet.sleep(zk.jittered(self._after_s))
-        # What we write is looked at once more, for the watch: somebody may delete or change it.
-        asked = self._client.exists_async(self._path, watch=self._reconciler.wake)
-        found = zk.wait(asked, zk.Deadline(zk.STEP_S))
+        # Watch the znode, because another client may change or delete it. Our own write fires the watch too.
+        request = self._client.exists_async(self._path, watch=self._reconciler.wake)
+        found = zk.wait(request, zk.Deadline(zk.STEP_S))
         session = zk.session_id(self._client)
         owner = found.ephemeralOwner if found else 0
         if owner not in (0, session) and self._written and self._written[0] == session:
             raise Refused("another one has this name, too: give each a POD_NAME of its own")
-        stands = found is not None and (session, found.mzxid) == self._written
-        if stands and not self._due:
+        is_intact = found is not None and (session, found.mzxid) == self._written
+        if is_intact and not self._due:
             return
         self._due, data = False, self._describe()
-        if not stands or data != self._said:
+        if not is_intact or data != self._said:
             self._written = None
             self._written, self._said = (session, put_ephemeral(self._client, self._path, data)), data
 
 
 def put_ephemeral(client: KazooClient, path: str, data: bytes) -> int:
-    """Set this session's ephemeral znode, creating it if need be; the zxid of this write, -1 if unknown.
+    """Set an ephemeral znode of this session, and create the znode if necessary.
 
-    Raises one of zk.NO_REPLY; NoNodeError where there is no root to create it in (a run that has ended).
+    Returns:
+        The zxid of the write, or -1 if it is unknown.
+
+    Raises:
+        NoNodeError: The parent znode does not exist, for example because the demo run has ended.
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
     """
     deadline = zk.Deadline(zk.STEP_S)
     with suppress(NoNodeError):
         stat = zk.wait(client.set_async(path, data), deadline)
         if stat.ephemeralOwner == zk.session_id(client):
             return int(stat.mzxid)
-        # Left by our former session, and about to vanish with it: make it ours.
+        # The znode belongs to our previous session and would vanish with it, so replace it.
         zk.wait(client.delete_async(path), deadline)
     with suppress(NodeExistsError):
         created = client.create_async(path, data, ephemeral=True, include_data=True)

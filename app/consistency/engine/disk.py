@@ -1,7 +1,9 @@
-"""A replica's own disk: a copy is there whole, or not at all, also after the power fails.
+"""This module stores a participant's copies of payloads on its own disk, atomically and durably.
 
-Written as Pillai et al. (OSDI 2014) say it must be: temporary file, fsync, rename, fsync of the folder.
-All of it blocks; a caller with green threads runs it in ``tpool``.
+A copy is either complete or absent, even after a power failure. It is written as Pillai et al. (OSDI 2014)
+prescribe: write a temporary file, fsync it, rename it, and fsync the folder.
+
+All file operations block. A caller that uses green threads must run them in eventlet's ``tpool``.
 """
 
 import hashlib
@@ -22,20 +24,21 @@ from app.zookeeper import paths
 
 log = logging.getLogger(__name__)
 
-_TEMPORARY = ".writing-"  # the dot tells it from a copy
-# Saving takes a moment; a temporary file that is older than this has no writer any more.
+_TEMPORARY = ".writing-"  # the leading dot distinguishes it from a copy
+# Saving is quick, so a temporary file older than this has lost its writer.
 _ABANDONED_AFTER_S = 60.0
-# Over the largest payload, so that a copy is read at once.
+# Larger than the largest payload, so that one read returns a whole copy.
 _PART_BYTES = 1 << 20
-_BINARY = getattr(os, "O_BINARY", 0)  # without it Windows writes other line ends
+_BINARY = getattr(os, "O_BINARY", 0)  # without it, Windows translates line endings
 
 
 def sha256(payload: bytes) -> str:
+    """Return the SHA-256 digest of ``payload`` in hexadecimal."""
     return hashlib.sha256(payload).hexdigest()
 
 
 class KeyedLock:
-    """One green thread at a time for each transaction; different transactions don't wait for each other."""
+    """A separate lock for each transaction id, for use by green threads."""
 
     def __init__(self) -> None:
         self._taken: dict[str, tuple[Any, int]] = {}  # id -> (semaphore, how many hold it or wait for it)
@@ -46,23 +49,29 @@ class KeyedLock:
 
     @contextmanager
     def hold(self, job_id: str, patience_s: float | None = None) -> Iterator[None]:
-        """Go on when it is our turn; or without one, when our patience ends."""
-        turn, others = self._taken.get(job_id, (semaphore.Semaphore(), 0))
-        self._taken[job_id] = (turn, others + 1)
-        is_ours = False
+        """Hold a transaction's lock for the duration of a ``with`` block.
+
+        Args:
+            job_id: The transaction's id.
+            patience_s: The longest wait for the lock, in seconds, or None for no limit. After this
+                timeout, the block runs without the lock.
+        """
+        lock, others = self._taken.get(job_id, (semaphore.Semaphore(), 0))
+        self._taken[job_id] = (lock, others + 1)
+        acquired = False
         try:
-            is_ours = turn.acquire(timeout=patience_s)
+            acquired = lock.acquire(timeout=patience_s)
             yield
         finally:
-            if is_ours:
-                turn.release()
-            turn, users = self._taken.pop(job_id)
+            if acquired:
+                lock.release()
+            lock, users = self._taken.pop(job_id)
             if users > 1:
-                self._taken[job_id] = (turn, users - 1)
+                self._taken[job_id] = (lock, users - 1)
 
 
 class Files(Protocol):
-    """The calls of ``os`` that a disk is made of."""
+    """The functions of the ``os`` module that :class:`Disk` uses. A simulation can replace them."""
 
     def open(self, path: Path, flags: int, mode: int = ..., /) -> int: ...
     def read(self, handle: int, length: int, /) -> bytes: ...
@@ -98,36 +107,50 @@ def _translate_release_12_call(arguments: tuple[Any, ...], keywords: dict[str, A
 
 @translating_arguments(_translate_release_12_call)
 class Disk:
-    """Copies of payloads, each under its transaction's id and digest, so that none overwrites another.
+    """A folder of payload copies that belongs to one participant.
+
+    A copy's file name contains the transaction's id and the payload's digest, so two different payloads
+    never overwrite each other.
 
     Args:
-        folder: the folder of the copies. It is created if it is missing.
-        attachments: if given, a copy counts only together with the data that it refers to.
-        files: the file system calls to use.
+        folder: The folder of the copies. It is created if it is missing.
+        attachments: If given, a copy counts only together with the data that it refers to.
+        files: The file system calls to use.
+
+    Attributes:
+        locks: Hold a transaction's lock while you save a copy that you may discard again, or rely on an
+            existing copy. A participant's former primary and its current backup can use the disk
+            concurrently.
     """
 
     folder: Path
 
     def __init__(self, folder: Path, attachments: Attachments | None = None, files: Files = os) -> None:
         self._attachments = attachments
-        self.folder = folder  # one participant's alone
-        self._files = files  # the machine's own, or what answers as it does
-        # Who saves a copy and may yet drop it, or relies on one that is there, takes turns: a participant's
-        # former primary and present backup may be at it together.
+        self.folder = folder
+        self._files = files
         self.locks = KeyedLock()
         _make(folder, files)
         _clear_away(folder, files)
-        fsync(folder, files)  # who put a copy there may have died between rename and fsync
+        fsync(folder, files)  # an earlier writer may have died between rename and fsync
         self._ids = {Path(name).stem for name in files.listdir(folder) if not name.startswith(".")}
 
     def save(self, job_id: str, payload: bytes) -> bool:
-        """Keep a copy, synced when this returns. False if it was there already. Raises OSError."""
+        """Save a copy of ``payload``, and return when it is synced to disk.
+
+        Returns:
+            True if the copy was written, False if an intact copy already existed.
+
+        Raises:
+            OSError: The copy could not be written or synced.
+            PayloadUnavailable: The data that the payload refers to could not be fetched.
+        """
         if self._attachments is not None:
             self._attachments.fetch(job_id, payload)
         digest, files = sha256(payload), self._files
         target = self._path(job_id, digest)
         if self.load(job_id, digest) is not None:
-            fsync(self.folder, files)  # that may have failed when it was put there
+            fsync(self.folder, files)  # the sync may have failed when the copy was written
             return False
         is_new = True
         with suppress(FileNotFoundError):
@@ -142,19 +165,22 @@ class Disk:
                 files.fsync(handle)
             files.rename(temporary, target)
         finally:
-            with suppress(FileNotFoundError):  # it is there yet if it was not renamed
+            with suppress(FileNotFoundError):  # the file is left only if it was not renamed
                 files.unlink(temporary)
         try:
             fsync(self.folder, files)
         except OSError:
-            if is_new:  # else it has replaced one that may be synced, and was read wrongly
+            if is_new:  # otherwise it replaced a copy that was misread and may be synced
                 files.unlink(target)
             raise
         self._ids.add(job_id)
         return True
 
     def load(self, job_id: str, digest: str) -> bytes | None:
-        """The copy, byte for byte, or None: not here, or lost, since it can't be read or has changed."""
+        """Return the copy whose SHA-256 is ``digest``, or None if it is missing, unreadable or damaged.
+
+        A copy whose attachments are missing also counts as missing.
+        """
         try:
             payload = _read(self._path(job_id, digest), self._files)
         except FileNotFoundError:
@@ -167,7 +193,10 @@ class Disk:
         return payload if self._attachments is None or self._attachments.has(job_id, payload) else None
 
     def discard(self, job_id: str, digest: str) -> None:
-        """Drop a copy: only on an explicit "aborted", or if its transaction was provably never published."""
+        """Delete a copy, if it exists.
+
+        Call this only if the transaction has an explicit "aborted" outcome or was certainly never published.
+        """
         with suppress(FileNotFoundError):
             self._files.unlink(self._path(job_id, digest))
             fsync(self.folder, self._files)
@@ -175,7 +204,10 @@ class Disk:
             self._attachments.drop(job_id)
 
     def may_hold(self, job_id: str) -> bool:
-        """Whether any copy was ever kept here under this id; asks no disk."""
+        """Return whether this disk may have a copy for ``job_id``, without accessing the file system.
+
+        The result stays True after the copy is discarded.
+        """
         return job_id in self._ids
 
     def _path(self, job_id: str, digest: str) -> Path:
@@ -183,9 +215,9 @@ class Disk:
 
 
 def _make(folder: Path, files: Files) -> None:
-    """Make a folder and its parents, each synced into its parent: else it may be gone with all its copies.
+    """Create a folder and its parents, and sync each into its parent so that a power failure keeps it.
 
-    One that is there is synced, too: who made it may have died before that.
+    An existing folder is synced too, because its creator may have died before syncing it.
     """
     try:
         files.mkdir(folder)
@@ -193,12 +225,12 @@ def _make(folder: Path, files: Files) -> None:
         _make(folder.parent, files)
         files.mkdir(folder)
     except FileExistsError:
-        pass  # if it is no folder, it can't be listed
+        pass  # if it is not a folder, listing it fails later
     fsync(folder.parent, files)
 
 
 def _clear_away(folder: Path, files: Files) -> None:
-    """Remove what writers left unfinished when they died, and nothing that another is writing now."""
+    """Remove the temporary files of dead writers. Recent ones are kept, because they may be in use."""
     for name in files.listdir(folder):
         if name.startswith(_TEMPORARY):
             with suppress(FileNotFoundError):
@@ -215,9 +247,13 @@ def _read(path: Path, files: Files) -> bytes:
 
 
 def fsync(path: Path, files: Files = os) -> None:
-    """Bring a file to the disk, or a folder's entries: a file's name is not synced with the file."""
+    """Flush a file's content, or a folder's entries, to disk.
+
+    Syncing a file does not sync its name, so sync the folder too. On Windows this function does nothing
+    for the real file system.
+    """
     if files is os and not IS_POSIX:
-        return  # Windows opens no folder
+        return  # Windows cannot open a folder
     with _opened(path, os.O_RDONLY, files) as handle:
         files.fsync(handle)
 

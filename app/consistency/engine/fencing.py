@@ -1,10 +1,12 @@
-"""The epoch: the number that fences, with who leads and who backs up.
+"""This module defines the epoch, the fencing token that identifies the current primary and backup.
 
-``/epoch`` holds one configuration of the pair. Its writer writes number + 1 in a transaction that
-also checks the writer's own seat in the election; whatever a primary decides is checked, in the same
-transaction, against the version of ``/epoch`` that it knows. So of two who both believe to lead, the store
-listens to one. (The viewstamp of Oki & Liskov, PODC 1988; the fencing token of Gray & Cheriton's leases,
-SOSP 1989.)
+The znode ``/epoch`` holds the current epoch. A participant that changes it increments the epoch number, in
+a transaction that also checks that participant's own election znode (its seat). Each decision of a primary
+is a transaction that checks the version of ``/epoch`` that the primary knows. If two processes both
+believe that they are the primary, ZooKeeper therefore accepts the decisions of only one.
+
+Compare the viewstamp of Oki & Liskov (PODC 1988) and the fencing token of Gray & Cheriton's leases (SOSP
+1989).
 """
 
 from dataclasses import dataclass, replace
@@ -18,7 +20,7 @@ from app.errors import Malformed
 from app.zookeeper import client as zk, paths
 from app.zookeeper.record import Count, Stored
 
-# In one transaction: a change takes some 200 bytes there.
+# The limit on writes to /epoch in one transaction. Each write adds about 200 bytes to the request.
 _MOST_CHANGES = 4_000
 
 _Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9_][A-Za-z0-9_.~-]{0,199}$")]
@@ -34,33 +36,47 @@ class _Stored(Stored):
 
 @dataclass(frozen=True, slots=True)
 class Epoch:
-    """One configuration of the pair."""
+    """A numbered configuration of the primary and its backup.
 
-    number: int  # grows by one with every change; 0 before the first primary
+    Attributes:
+        number: Increases by one with every change. It is 0 before the first primary.
+        primary: The primary's name, or None.
+        primary_seat: The name of the primary's election znode. A restarted pod has a new one.
+        backup: The backup's name, or None if there is no backup.
+        backup_seat: The name of the backup's election znode.
+        znode_version: The version of ``/epoch`` that holds this epoch. :meth:`guard` checks it.
+    """
+
+    number: int
     primary: str | None = None
-    primary_seat: str | None = None  # the election znode that it holds; a restarted pod holds a new one
+    primary_seat: str | None = None
     backup: str | None = None
     backup_seat: str | None = None
-    znode_version: int = 0  # of ``/epoch`` when this was read: what a transaction checks
+    znode_version: int = 0
 
     def led_by(self, name: str, seat: str) -> "Epoch":
-        """The next epoch, after ``name`` has taken over; it has no backup yet."""
+        """Return the next epoch, in which ``name`` is the primary and there is no backup yet."""
         return Epoch(self.number + 1, name, seat, None, None, self.znode_version + 1)
 
     def backed_up_by(self, name: str | None, seat: str | None) -> "Epoch":
-        """The next epoch, with the same primary and another backup, or none."""
+        """Return the next epoch, with the same primary and the backup ``name`` (None for no backup)."""
         return replace(
             self, number=self.number + 1, backup=name, backup_seat=seat, znode_version=self.znode_version + 1
         )
 
     def to_bytes(self) -> bytes:
+        """Serialize this epoch as the data of ``/epoch``."""
         return _Stored.model_validate(self, from_attributes=True).to_bytes()
 
     @classmethod
     def from_znode(cls, data: bytes, znode_version: int) -> "Epoch":
-        """Parse ``/epoch``. Raises Malformed.
+        """Parse the data of ``/epoch``.
 
-        Every change adds one to both numbers, so a number above the znode's own is none that we have written.
+        Every change increments both the epoch number and the znode version. A number greater than the
+        znode version therefore cannot have been written by this protocol.
+
+        Raises:
+            Malformed: The data is not an epoch, or its number is greater than ``znode_version``.
         """
         try:
             stored = _Stored.from_bytes(data)
@@ -72,7 +88,10 @@ class Epoch:
         return cls(**stored.model_dump(), znode_version=znode_version)
 
     def guard(self, transaction: Any) -> Any:
-        """Add to ``transaction`` (as its first operation) the check that this epoch is still in force."""
+        """Add a check that this epoch is still current to ``transaction``, and return the transaction.
+
+        Add the check first, because callers recognize a fenced transaction by a failure at index 0.
+        """
         transaction.check(paths.EPOCH, self.znode_version)
         return transaction
 
@@ -81,26 +100,40 @@ NO_EPOCH = Epoch(0)
 
 
 def was_replaced(last: Epoch, found_version: int) -> bool:
-    """Whether ``/epoch`` was deleted and made by somebody else since we saw ``last``: versions only grow."""
+    """Return whether ``/epoch`` was deleted and created again since ``last`` was read.
+
+    A znode's version never decreases, so a lower ``found_version`` belongs to a new znode.
+    """
     return found_version < min(last.znode_version, _MOST_CHANGES)
 
 
 def begin_again(client: KazooClient, last: Epoch, deadline: zk.Deadline, found_version: int | None) -> None:
-    """Give ``/epoch``, which somebody has deleted, a version that is above all that it has had.
+    """Restore a deleted ``/epoch``, with a version greater than any that it had before.
 
-    For who still checks an old version must not meet it a second time. ``found_version``: of what somebody
-    has made in its place, if there is something. Raises zk.TransactionFailed, or one of zk.NO_REPLY.
+    A deposed primary may still check an old version, so that version must never appear again. A version
+    can only be raised by writing, so one transaction sets the znode repeatedly, up to ``_MOST_CHANGES``
+    times. If another participant restores the znode first, this function does nothing.
+
+    Args:
+        client: A connected client.
+        last: The last epoch that the caller has seen.
+        deadline: When to stop waiting for a reply.
+        found_version: The version of the znode that now stands at ``/epoch``, or None if there is none.
+
+    Raises:
+        zk.TransactionFailed: ZooKeeper rejected the transaction for another reason.
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
     """
     changes = min(last.znode_version + 1, _MOST_CHANGES)
-    begun, data = client.transaction(), Epoch(changes).to_bytes()
+    transaction, data = client.transaction(), Epoch(changes).to_bytes()
     if found_version is None:
-        begun.create(paths.EPOCH, data)
+        transaction.create(paths.EPOCH, data)
     else:
-        begun.check(paths.EPOCH, found_version)
+        transaction.check(paths.EPOCH, found_version)
     for _ in range(found_version or 0, changes):
-        begun.set_data(paths.EPOCH, data)
+        transaction.set_data(paths.EPOCH, data)
     try:
-        zk.commit(begun, deadline)
+        zk.commit(transaction, deadline)
     except zk.TransactionFailed as failed:
-        if not isinstance(failed.cause, NodeExistsError | BadVersionError):  # another was first
+        if not isinstance(failed.cause, NodeExistsError | BadVersionError):  # another client came first
             raise

@@ -1,4 +1,7 @@
-"""An object's replicas as who only looks sees them. No protocol goes by it: a server that lags may answer."""
+"""This module reads an object's replicas and their hosts for display.
+
+No protocol relies on these functions, because a server that lags behind may respond with stale data.
+"""
 
 from typing import Any, NamedTuple
 
@@ -7,22 +10,36 @@ from app.zookeeper.roots import children
 
 
 class Holder(NamedTuple):
-    """Who serves a replica, until this session ends."""
+    """The host of a replica.
+
+    Attributes:
+        name: The host's name.
+        session: The id of the host's session. The host serves the replica until this session ends.
+    """
 
     name: str
     session: int
 
 
 def hosts(client: Any, n: int, deadline: zk.Deadline, watch: Any = None) -> list[Holder | None]:
-    """Of replica 1 to ``n``; ``watch`` hears when one comes or goes. Raises one of zk.NO_REPLY."""
+    """Return the hosts of replicas 1 to ``n``, with None for a replica that has no host.
+
+    ``watch`` is called when a host appears or disappears.
+
+    Raises:
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
     children(client, paths.HOSTS, deadline, watch)
     found = zk.get_all(client, [paths.host(index) for index in range(1, n + 1)], deadline)
-    return [one and Holder(one[0].decode(errors="replace")[:100], one[1].ephemeralOwner) for one in found]
+    return [host and Holder(host[0].decode(errors="replace")[:100], host[1].ephemeralOwner) for host in found]
 
 
 def znodes(
     client: Any, object_id: str, n: int, deadline: zk.Deadline, watch: Any = None, root: str = ""
 ) -> list[tuple[bytes, Any] | None]:
-    """What replicas 1 to ``n`` hold, and their stats; None: it is lost. ``root``: above the object."""
+    """Return the (data, stat) of an object's replicas 1 to ``n``, with None for a replica that is lost.
+
+    ``watch`` is set on the replicas' znodes. ``root`` is a prefix for their paths.
+    """
     wanted = [root + paths.replica(object_id, index) for index in range(1, n + 1)]
     return zk.get_all(client, wanted, deadline, watch)

@@ -1,11 +1,11 @@
-"""One object's replicas: znodes that are *served only while their host lives*.
+"""This module provides access to an object's replicas, which are served only while their hosts are alive.
 
-The five replica znodes share one ZooKeeper ensemble; what is real is that each fails alone. A participant
-hosts replica i while it holds the ephemeral znode ``/hosts/<i>``. Every access is one ZooKeeper transaction
-with a check of that znode, so a replica goes offline with its host's session and comes back with its old
-data, as a disk would.
+All replicas are znodes in one ZooKeeper ensemble. To make them fail independently, each replica has a
+host. A participant hosts replica i while it holds the ephemeral znode ``/hosts/<i>``. Every read and write
+of a replica includes a transaction that checks this znode. A replica therefore goes offline with its
+host's session, and comes back with its old data, as a disk would.
 
-What the answers mean is not decided here: the full quorum and the notes' share this access.
+This module makes no protocol decisions. The full quorum protocol and the naive version both use it.
 """
 
 from collections.abc import Sequence
@@ -24,19 +24,23 @@ from app.zookeeper.roots import make_again
 
 @dataclass(frozen=True, slots=True)
 class Offline:
-    """The replica provably did not store anything: it is not served, or nothing was sent to it."""
+    """The result for a replica that certainly stored nothing: it is not served, or nothing was sent to it.
+
+    Attributes:
+        why: The reason, for error messages.
+    """
 
     why: str
 
 
 @dataclass(frozen=True, slots=True)
 class NoReply:
-    """No reply: it may have stored, or may store yet."""
+    """The result of a request that got no reply. A write may have taken effect, or may take effect later."""
 
 
 @dataclass(frozen=True, slots=True)
 class ZnodeValue:
-    """A replica's bytes and its znode version, read while its host lived."""
+    """A replica's raw data and znode version, read while its host was alive."""
 
     data: bytes
     znode_version: int
@@ -44,21 +48,30 @@ class ZnodeValue:
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """A replica's answer: what it holds, and the znode version to replace it by."""
+    """A replica's decoded response.
+
+    Attributes:
+        held: The value that the replica holds, with its version.
+        znode_version: The znode's own version, which a conditional set needs to replace the value.
+    """
 
     held: Versioned
     znode_version: int
 
 
 class Replicas:
-    """Access to the N replicas of one object, replica i through ``clients[i - 1]``.
+    """Access to the N replicas of one object. The replicas are numbered from 1.
 
-    In one process each replica has a client on its host's own link, so that cutting the link is the fault.
-    With pods the same client stands in all N places.
+    When all hosts run in one process, each replica's client uses its host's connection, so cutting that
+    connection makes the replica unreachable. With pods, the same client is passed N times.
+
+    Args:
+        object_id: The object's name.
+        clients: One client for each replica. Replica i is accessed through ``clients[i - 1]``.
+        root: A prefix for the object's path. It does not apply to the hosts' znodes.
     """
 
     def __init__(self, object_id: str, clients: Sequence[KazooClient], root: str = "") -> None:
-        """``root``: the path above the object, where its hosts stand elsewhere."""
         self.object_id = object_id
         self._clients = tuple(clients)
         self._root = root
@@ -67,7 +80,12 @@ class Replicas:
         return len(self._clients)
 
     def create(self, initial: bytes, deadline: zk.Deadline) -> bool:
-        """Create all N at once; False if the object exists. Raises Refused or InDoubt."""
+        """Create all N replicas atomically with the data ``initial``. Return False if the object exists.
+
+        Raises:
+            Refused: ZooKeeper rejected the request. The object was not created.
+            InDoubt: ZooKeeper did not reply. It is safe to call this method again.
+        """
         client = next((client for client in self._clients if client.connected), self._clients[0])
         try:
             try:
@@ -96,10 +114,14 @@ class Replicas:
         zk.commit(creation, deadline)
 
     def read(self, index: int, deadline: zk.Deadline) -> ZnodeValue | Offline | NoReply:
-        """Read replica ``index`` as of now.
+        """Read the current raw data of replica ``index``.
 
-        The check of the host goes through the leader, and the get follows it on the same session: so it sees
-        at least all that was committed before. A plain get may come from a follower that lags.
+        A plain get may be served by a follower that lags behind. The check of the host goes through
+        ZooKeeper's leader, and the get follows it in the same session. The get therefore sees every write
+        that was committed before the check.
+
+        Returns:
+            The data, ``Offline`` if the replica is unavailable, or ``NoReply`` if ZooKeeper did not reply.
         """
         client = self._clients[index - 1]
         if not client.connected:
@@ -122,7 +144,10 @@ class Replicas:
         return ZnodeValue(data, stat.version)
 
     def reading(self, index: int, deadline: zk.Deadline) -> Reading | Offline:
-        """What replica ``index`` holds. Waits for a lost connection, since asking again changes nothing."""
+        """Read and decode replica ``index``. Return ``Offline`` if it is unavailable or its data is invalid.
+
+        A read is safe to repeat, so this method waits for a lost connection and retries until the deadline.
+        """
         found: ZnodeValue | Offline | NoReply = NoReply()
         while isinstance(found, NoReply):
             if not self.reconnected(index, deadline):
@@ -138,9 +163,17 @@ class Replicas:
     def store(
         self, index: int, data: bytes, znode_version: int, deadline: zk.Deadline
     ) -> int | Offline | NoReply | None:
-        """Replace what replica ``index`` holds if its znode has ``znode_version`` (-1: whatever it has).
+        """Replace the data of replica ``index`` with a conditional set.
 
-        Returns the new znode version, or None if another write was first.
+        Args:
+            index: The replica's number.
+            data: The new data.
+            znode_version: The version that the znode must have, or -1 for any version.
+            deadline: When to stop waiting for a reply.
+
+        Returns:
+            The new znode version on success. None if another write came first. ``Offline`` if the replica is
+            unavailable and stored nothing. ``NoReply`` if the outcome is unknown.
         """
         client = self._clients[index - 1]
         if not client.connected:
@@ -162,30 +195,40 @@ class Replicas:
         return self._root + paths.replica(self.object_id, index)
 
     def reconnected(self, index: int, deadline: zk.Deadline) -> bool:
-        """Wait until replica ``index`` can be reached again; says whether there is time left to ask it."""
+        """Wait until the client of replica ``index`` is connected. Return False if the deadline passes."""
         return zk.wait_connected(self._clients[index - 1], deadline) and not deadline.passed
 
 
 class ReplicaHost:
-    """Keeps replica ``index`` of every object online while its session lives."""
+    """The host of replica ``index`` of every object. It keeps those replicas online while its session lasts.
+
+    Args:
+        client: The host's own client. The replicas go offline when its session ends.
+        index: The replica's number, from 1.
+        name: The host's name, which is stored in ``/hosts/<index>``.
+
+    Attributes:
+        start: Call it to take ``/hosts/<index>`` in the background, as soon as that znode is free.
+        stop: Call it to stop maintaining the znode. The znode stays until the session ends.
+    """
 
     def __init__(self, client: KazooClient, index: int, name: str) -> None:
         self._client = client
         self._path = paths.host(index)
         self._name = name.encode()
-        # Again after every reconnect, for the session may be a new one.
+        # The reconciler runs again after every reconnect, because the session may be a new one.
         self._reconciler = Reconciler(client, self._path, self._hold)
-        self.start, self.stop = self._reconciler.start, self._reconciler.stop  # the session ends the znode
+        self.start, self.stop = self._reconciler.start, self._reconciler.stop
 
     def _hold(self) -> None:
-        """Own the znode, or wait until its owner's session ends; watch it in either case."""
+        """Create the host znode unless another session owns it, and watch the znode in either case."""
         deadline = zk.Deadline(zk.STEP_S)
         with suppress(NodeExistsError):
             zk.wait(self._client.create_async(self._path, self._name, ephemeral=True), deadline)
         found = zk.get(self._client, self._path, deadline, watch=self._reconciler.wake)
         if found is None:
-            self._reconciler.wake()  # gone since: try again
+            self._reconciler.wake()  # the znode was deleted in the meantime, so try again
         elif found[0] == self._name and zk.session_id(self._client) not in (None, found[1].ephemeralOwner):
-            # Our own former session's, which has yet to expire: the znode is ours to replace.
+            # The znode belongs to this host's previous session, which has not expired yet. Replace it.
             with suppress(NoNodeError):
                 zk.wait(self._client.delete_async(self._path, version=found[1].version), deadline)

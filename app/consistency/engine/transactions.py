@@ -1,13 +1,14 @@
-"""What a transaction looks like in ZooKeeper, how its records are read, and when they are forgotten.
+"""This module defines the ZooKeeper records of a primary-backup transaction, reads them and expires them.
 
-    /jobs/<id>              the payload
-    /jobs/<id>/backup_ack   who has it on disk, under which epoch
-    /jobs/<id>/outcome      the one decision, created once, never changed
-    /ended/<id>             what stays of it when it is over; then it isn't in /jobs any more
+    /jobs/<id>              The payload.
+    /jobs/<id>/backup_ack   The ACK, which names the backup that has the payload on disk, and its epoch.
+    /jobs/<id>/outcome      The decision. It is created once and never changed.
+    /ended/<id>             What remains of a finished transaction after it is removed from /jobs.
 
-An ACK shows that a copy is on the backup's disk if its author, epoch and digest are the expected ones. That
-catches mistakes (a late ACK, one of an older backup, one for another payload). It is no protection against
-malice: any client of an open ensemble can write what it likes, and only access control lists help there.
+An ACK shows that the backup has a copy on disk if its author, epoch and digest are the expected ones. This
+check catches mistakes, such as a late ACK, an ACK from an earlier backup, or an ACK for another payload.
+It does not protect against Byzantine faults. Any client of an open ensemble can write anything, and only
+access control lists prevent that.
 """
 
 import hashlib
@@ -31,64 +32,87 @@ from app.zookeeper.roots import children
 log = logging.getLogger(__name__)
 
 Decision = Literal["committed", "aborted"]
-# It is a part of a file's name.
+# The pattern is strict because a digest becomes part of a file name.
 Sha256 = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
 
-# Longer than any retry: a settled outcome stays for at least an hour, and the last thousand stay longer.
+# An outcome must outlive every retry. It is kept for at least an hour, and the last 1,000 are kept longer.
 KEEP_LAST = 1_000
 KEEP_S = 3_600.0
-# A decision in a hundred is worth a look at what may be forgotten.
+# The number of decisions between two searches for expired records.
 TIDY_EVERY = 100
-# Requests under way at once.
+# The number of transactions whose requests are sent together.
 _BATCH = 1_000
 
 
-# --- the records: pure values ---------------------------------------------------------------------------
+# --- The records: plain values ----------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Digest:
-    """What identifies a payload without carrying it."""
+    """A payload's size in bytes and its SHA-256, which identify the payload without containing it."""
 
     size: int
     sha256: str
 
     @classmethod
     def of(cls, payload: bytes) -> "Digest":
+        """Return the digest of ``payload``."""
         return cls(len(payload), hashlib.sha256(payload).hexdigest())
 
 
 class Ack(Stored):
-    """The backup's word that the payload is synced to its own disk."""
+    """The backup's acknowledgement that it has synced a payload to its own disk.
+
+    Attributes:
+        author: The backup's name.
+        epoch: The number of the epoch in which the backup wrote this ACK.
+        size: The payload's size in bytes.
+        sha256: The payload's SHA-256.
+    """
 
     author: str
     epoch: Number
-    size: Count  # bytes
+    size: Count
     sha256: Sha256
 
     @classmethod
     def by(cls, author: str, epoch: Epoch, digest: Digest) -> "Ack":
+        """Return the ACK that the backup ``author`` writes in ``epoch`` for the payload with ``digest``."""
         return cls(author=author, epoch=epoch.number, size=digest.size, sha256=digest.sha256)
 
 
 class Outcome(Stored):
-    """The decision. The digest stays when an aborted payload is dropped, so that a retry is recognised."""
+    """The decision on a transaction.
+
+    The outcome includes the payload's digest, so a retry is recognized even after an aborted payload has
+    been deleted.
+
+    Attributes:
+        decision: "committed" or "aborted".
+        by: The name of the primary that decided.
+        epoch: The number of the epoch in which it decided.
+        size: The payload's size in bytes.
+        sha256: The payload's SHA-256.
+    """
 
     decision: Decision
     by: str
     epoch: Number
-    size: Count  # bytes
+    size: Count
     sha256: Sha256
 
     @classmethod
     def of(cls, decision: Decision, epoch: Epoch, digest: Digest) -> "Outcome":
-        """``decision``, made by the primary of ``epoch``."""
+        """Return the outcome that records ``decision``, made by the primary of ``epoch``."""
         by = epoch.primary or ""
         return cls(decision=decision, by=by, epoch=epoch.number, size=digest.size, sha256=digest.sha256)
 
 
 class Ended(Stored):
-    """A transaction that is over: its decision stays, so that a retry finds it. Its user may add to it."""
+    """The record of a finished transaction, which keeps the outcome so that a retry finds it.
+
+    The application may store more fields in the same record. They are ignored here.
+    """
 
     model_config = ConfigDict(extra="ignore", frozen=True)
 
@@ -96,9 +120,10 @@ class Ended(Stored):
 
 
 def job_id_for(request_id: str) -> str:
-    """The transaction's id, made from the caller's request id: a retry finds its own record.
+    """Derive a transaction id from a client's request id, so that a retry finds its own record.
 
-    A UUID is taken as it is (the notes' ids are UUIDs); anything else becomes a UUID made from it.
+    A request id that is a UUID, as in the course notes, is used directly. Any other string is hashed to a
+    UUID.
     """
     try:
         return str(uuid.UUID(request_id))
@@ -106,20 +131,25 @@ def job_id_for(request_id: str) -> str:
         return str(uuid.uuid5(uuid.NAMESPACE_URL, f"request:{request_id}"))
 
 
-# --- reading them ---------------------------------------------------------------------------------------
+# --- Reading records --------------------------------------------------------------------------------------
 
 
 def read_outcome(client: KazooClient, job_id: str, deadline: zk.Deadline) -> Outcome | None:
-    """The decision on a transaction, None while there is none. Raises Malformed, or as zk.NO_REPLY."""
+    """Return a transaction's outcome, or None if it is undecided or unknown.
+
+    Raises:
+        Malformed: The record cannot be parsed.
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
     if found := zk.get(client, paths.outcome(job_id), deadline):
         return Outcome.from_bytes(found[0])
-    # In this order: what has left /jobs is in /ended since the same transaction.
-    over = zk.get(client, paths.ended(job_id), deadline)
-    return Ended.from_bytes(over[0]).outcome if over else None
+    # Read /ended second. A record moves there from /jobs atomically, so this order cannot miss it.
+    ended = zk.get(client, paths.ended(job_id), deadline)
+    return Ended.from_bytes(ended[0]).outcome if ended else None
 
 
 def read_ack(client: KazooClient, job_id: str, deadline: zk.Deadline) -> Ack | None:
-    """The ACK of a transaction; None while there is none, or none that can be understood."""
+    """Return a transaction's ACK, or None if it is missing or cannot be parsed."""
     found = zk.get(client, paths.backup_ack(job_id), deadline)
     try:
         return Ack.from_bytes(found[0]) if found else None
@@ -129,35 +159,49 @@ def read_ack(client: KazooClient, job_id: str, deadline: zk.Deadline) -> Ack | N
 
 
 def is_used(client: KazooClient, job_id: str, deadline: zk.Deadline) -> bool:
-    """Whether a committed payload has been used and its copies may be gone. Raises one of zk.NO_REPLY."""
-    asked = [client.exists_async(path) for path in (paths.result(job_id), paths.ended(job_id))]
-    return any(zk.wait(result, deadline) is not None for result in asked)
+    """Return whether a committed payload has been used, so that its copies may have been deleted.
+
+    Raises:
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
+    requests = [client.exists_async(path) for path in (paths.result(job_id), paths.ended(job_id))]
+    return any(zk.wait(result, deadline) is not None for result in requests)
 
 
 def every_job(client: KazooClient, *below: Callable[[str], str]) -> Iterator[tuple[str, list[Any]]]:
-    """Every id in ``/jobs``, and of these znodes of its the stats, None where there is none.
+    """Yield (id, stats) for every transaction in ``/jobs``.
 
-    Raises one of zk.NO_REPLY.
+    Args:
+        client: A connected client.
+        *below: Functions that map an id to a path, such as ``paths.result``. ``stats`` has one entry for
+            each function: the znode's stat, or None if the znode does not exist.
+
+    Raises:
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
     """
     deadline = zk.Deadline(zk.STEP_S)
     zk.wait(client.sync_async(paths.JOBS), deadline)
     job_ids = paths.usable(children(client, paths.JOBS, deadline))
-    for begin in range(0, len(job_ids), _BATCH):  # one after the other, a thousand would take a second
+    for begin in range(0, len(job_ids), _BATCH):  # sequential requests would take a second per thousand
         deadline = zk.Deadline(2 * zk.STEP_S)
         batch = job_ids[begin : begin + _BATCH]
-        asked = [(job_id, [client.exists_async(path(job_id)) for path in below]) for job_id in batch]
-        for job_id, results in asked:
+        requests = [(job_id, [client.exists_async(path(job_id)) for path in below]) for job_id in batch]
+        for job_id, results in requests:
             yield job_id, [zk.wait(result, deadline) for result in results]
 
 
 def unfinished(client: KazooClient) -> list[str]:
-    """Every transaction but those whose payload has been used. Raises one of zk.NO_REPLY."""
+    """Return the ids of all transactions in ``/jobs`` whose payload has not been used yet.
+
+    Raises:
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
+    """
     return [job_id for job_id, (result,) in every_job(client, paths.result) if result is None]
 
 
 @contextmanager
 def in_doubt_without_reply(job_id: str) -> Iterator[None]:
-    """No reply, or a record that can't be read, leaves the transaction in doubt."""
+    """Turn a missing reply or an unreadable record in a ``with`` block into ``InDoubt`` for ``job_id``."""
     try:
         yield
     except zk.NO_REPLY as error:
@@ -167,20 +211,25 @@ def in_doubt_without_reply(job_id: str) -> Iterator[None]:
         raise InDoubt(f"the record of {job_id} can't be read: {error}", ask_again=job_id) from error
 
 
-# --- forgetting them ------------------------------------------------------------------------------------
+# --- Expiring records -------------------------------------------------------------------------------------
 
 
 def forgettable(settled: list[tuple[float, str]], now_s: float) -> list[str]:
-    """Ids whose record may go: older than an hour, and not among the last thousand.
+    """Return the ids of the records that may be deleted: older than an hour, and not among the last 1,000.
 
-    ``settled``: when each was decided, by the store's clock, and its id.
+    Args:
+        settled: (decision time, id) for each decided transaction, in seconds by ZooKeeper's clock.
+        now_s: The current time by the same clock.
     """
     oldest_first = sorted(settled)[: max(0, len(settled) - KEEP_LAST)]
     return [job_id for decided_s, job_id in oldest_first if now_s - decided_s > KEEP_S]
 
 
 def tidy(client: KazooClient, epoch: Epoch, decisions: int) -> None:
-    """Forget what may be forgotten, after every hundredth decision. Never raises."""
+    """Call :func:`forget_old` if the count ``decisions`` is a multiple of ``TIDY_EVERY``.
+
+    A failure is logged and not raised.
+    """
     if decisions % TIDY_EVERY == 0:
         try:
             forget_old(client, epoch)
@@ -189,23 +238,29 @@ def tidy(client: KazooClient, epoch: Epoch, decisions: int) -> None:
 
 
 def forget_old(client: KazooClient, epoch: Epoch) -> int:
-    """Delete the records that may be forgotten; returns how many. Copies on disks stay: they are the data.
+    """Delete the expired records, and return how many were deleted.
 
-    Raises zk.TransactionFailed (another leads now) or one of zk.NO_REPLY.
+    The copies on disk are kept, because they are the stored data.
+
+    Raises:
+        zk.TransactionFailed: ``epoch`` is not the current epoch.
+        One of ``zk.NO_REPLY``: ZooKeeper did not reply.
     """
     deadline = zk.Deadline(zk.STEP_S)
     job_ids = paths.usable(children(client, paths.JOBS, deadline))
     if len(job_ids) <= KEEP_LAST:
         return 0
     stats = [(job_id, client.exists_async(paths.outcome(job_id))) for job_id in job_ids]
-    settled = [(stat.mtime / 1000, job_id) for job_id, asked in stats if (stat := zk.wait(asked, deadline))]
-    # "Now" is the latest decision: the store's clock, and never ahead of it.
+    settled = [
+        (stat.mtime / 1000, job_id) for job_id, request in stats if (stat := zk.wait(request, deadline))
+    ]
+    # Use the latest decision as the current time. It comes from ZooKeeper's clock and is never ahead of it.
     now_s = max((decided_s for decided_s, _ in settled), default=0.0)
     return sum(_forget(client, epoch, job_id, deadline) for job_id in forgettable(settled, now_s))
 
 
 def _forget(client: KazooClient, epoch: Epoch, job_id: str, deadline: zk.Deadline) -> bool:
-    """Delete one record as a whole; False if it holds something of others yet, a job's tasks for example."""
+    """Delete one record atomically. Return False if it still has other children, such as a job's tasks."""
     forgetting = epoch.guard(client.transaction())
     for path in (
         paths.result(job_id), paths.outcome(job_id), paths.backup_ack(job_id), paths.job(job_id)

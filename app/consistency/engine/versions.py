@@ -1,4 +1,4 @@
-"""A value with its version, and how the two stand in a znode's bytes."""
+"""This module defines the versioned values of the quorum register, and their encoding in a znode."""
 
 from dataclasses import dataclass
 
@@ -8,13 +8,18 @@ from app.zookeeper.record import MOST, Count, Stored
 
 @dataclass(frozen=True, slots=True, order=True)
 class Version:
-    """Totally ordered; no two writes share one.
+    """The version of one write. Versions are totally ordered, and no two writes share one.
 
-    Raises Refused beyond the last that there is. Nobody has counted that far: such a number is forged.
+    Attributes:
+        counter: Compared first. A write uses the greatest counter that it has read, plus one.
+        writer: The unique id of the write, not of its client. It breaks ties between equal counters.
+
+    Raises:
+        Refused: The counter is above its limit. Real writes never get that far, so a replica was forged.
     """
 
     counter: int
-    writer: str  # the id of this one write, never the client's
+    writer: str
 
     def __post_init__(self) -> None:
         if self.counter > MOST:
@@ -23,7 +28,7 @@ class Version:
 
 @dataclass(frozen=True, slots=True)
 class Versioned:
-    """What a replica holds: a value under its version."""
+    """A value together with its version, as a replica holds it."""
 
     version: Version
     value: bytes
@@ -38,13 +43,20 @@ class _Header(Stored):
 
 
 def encode(held: Versioned) -> bytes:
-    """One line of JSON with the version, then the value as it is: readable in zkCli.sh if the value is."""
+    """Encode a versioned value as one line of JSON with the version, followed by the unchanged value.
+
+    If the value is text, the result is readable in zkCli.sh.
+    """
     header = _Header(counter=held.version.counter, writer=held.version.writer)
     return header.to_bytes() + b"\n" + held.value
 
 
 def decode(data: bytes) -> Versioned:
-    """Parse a replica's bytes. Raises Malformed."""
+    """Parse a replica's data, as written by :func:`encode`.
+
+    Raises:
+        Malformed: The version line or the value is missing or invalid.
+    """
     line, newline, value = data.partition(b"\n")
     try:
         header = _Header.from_bytes(line)
