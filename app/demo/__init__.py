@@ -1,1 +1,1 @@
-"""What the three demos share: options, participants, the story on screen, the load."""
+"""This package holds what the three demos share: options, participants, console output and workloads."""

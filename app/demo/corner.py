@@ -1,8 +1,8 @@
-"""One run's own corner of ZooKeeper: ``/demos/<run>``, with everything below it, and gone with it.
+"""This module manages a run's root znode, ``/demos/<run>``, which is removed when the run ends.
 
-Runs of any demos at the same time disturb neither each other nor a live worker: each works in a chroot. A
-run holds an ephemeral ``owner`` and touches its root now and then; roots that have been ownerless for a
-minute (a killed run's) are swept by the next run.
+Each run uses its root as a chroot, so concurrent runs disturb neither each other nor the live workers. A
+run holds an ephemeral ``owner`` znode and updates its root periodically. A root that has no owner and was
+not updated for a minute belongs to a killed run, and the next run removes it.
 """
 
 import logging
@@ -22,25 +22,39 @@ from app.zookeeper.connection import Silence
 
 log = logging.getLogger(__name__)
 
-# A run without an owner for this long is dead: its session is over, and it hasn't come back with a new one.
+# A run is dead if it has no owner and no heartbeat for this long: its session ended and was not replaced.
 ORPHANED_AFTER_S = 60.0
 _HEARTBEAT_S = 10.0
 _REMOVAL_S = 15.0
 
 
 class Run:
-    """A root of its own under ``/demos``, from :meth:`open` to :meth:`close`."""
+    """The root znode of one run, which exists from :meth:`open` until :meth:`close`.
+
+    Args:
+        client: A client that has no chroot and connects through no link.
+        name: The prefix of the run's id.
+        cast: The names of the workers that are invited to take part.
+
+    Attributes:
+        id: The name with a random suffix.
+        chroot: The path of the root.
+    """
 
     def __init__(self, client: KazooClient, name: str, cast: Sequence[str] = ()) -> None:
-        self._client = client  # without a chroot, on no link
-        self._cast = tuple(cast)  # the workers that are invited to take part
+        self._client = client
+        self._cast = tuple(cast)
         self.id = f"{name}-{uuid.uuid4().hex[:8]}"
         self.chroot = paths.run(self.id)
         self._heart: Any = None
         self._silence = Silence(client)
 
     def open(self) -> None:
-        """Create the root, and sweep what killed runs have left. Raises Unreachable."""
+        """Create the root, start the heartbeat, and remove the roots of killed runs.
+
+        Raises:
+            Unreachable: ZooKeeper stopped responding.
+        """
         try:
             self._make_root(zk.Deadline(PATIENCE_S))
             zk.insist(self._client, self._hold, zk.Deadline(PATIENCE_S))
@@ -52,21 +66,24 @@ class Run:
             raise Unreachable(message) from error
 
     def _make_root(self, deadline: zk.Deadline) -> None:
-        """The root and all invitations at once: so a worker that sees a new run needs one look, no watch."""
+        """Create the root and all invitations atomically.
+
+        A worker that sees a new run can then read its invitation once and needs no watch.
+        """
         if not self._cast:
             zk.ensure(self._client, (self.chroot,), deadline)
             return
         zk.ensure(self._client, (paths.DEMOS,), deadline)
-        made = self._client.transaction()
+        transaction = self._client.transaction()
         for path in (self.chroot, self.chroot + paths.CAST):
-            made.create(path)
+            transaction.create(path)
         for pod in self._cast:
-            made.create(self.chroot + paths.cast(pod))
-            made.create(self.chroot + paths.asks(pod))
-        zk.commit(made, deadline)
+            transaction.create(self.chroot + paths.cast(pod))
+            transaction.create(self.chroot + paths.asks(pod))
+        zk.commit(transaction, deadline)
 
     def close(self, within_s: float = _REMOVAL_S) -> None:
-        """Remove everything below the root, and the root. What can't be removed now, the next run sweeps."""
+        """Remove the root and everything below it. A later run removes what remains after ``within_s``."""
         self._silence.stop()
         if self._heart is not None:
             self._heart.kill()
@@ -79,7 +96,7 @@ class Run:
 
     @property
     def silent_s(self) -> float:
-        """Seconds since ZooKeeper was lost; 0 while it is there."""
+        """The seconds since the connection to ZooKeeper was lost, or 0 while it is connected."""
         return self._silence.seconds
 
     def _beat(self) -> None:
@@ -92,12 +109,12 @@ class Run:
             except zk.NO_REPLY as error:
                 log.info("%s: %r", self.chroot, error)
             except NoNodeError:
-                # Another run has swept it: it had been away for more than a minute.
+                # Another run removed the root, because this run was disconnected for more than a minute.
                 log.warning("%s is gone", self.chroot)
                 return
 
     def _hold(self) -> None:
-        """Touch the root, and own it: again with every new session."""
+        """Update the root's modification time, and create the ``owner`` znode if it is missing."""
         deadline = zk.Deadline(zk.STEP_S)
         zk.wait(self._client.set_async(self.chroot, b""), deadline)
         with suppress(NodeExistsError):
@@ -105,9 +122,18 @@ class Run:
 
 
 def sweep(client: KazooClient, mine: str) -> list[str]:
-    """Remove the roots that have been ownerless for a minute; returns them. Raises one of zk.NO_REPLY."""
+    """Remove the roots that have no owner and were not updated for a minute, and return their paths.
+
+    Args:
+        client: A client without a chroot.
+        mine: The caller's root. It must have just been updated, because its time serves as the server's
+            clock.
+
+    Raises:
+        Exception: One of ``zk.NO_REPLY``.
+    """
     deadline = zk.Deadline(zk.STEP_S)
-    now_ms = zk.wait(client.get_async(mine), deadline)[1].mtime  # just touched: the server's clock
+    now_ms = zk.wait(client.get_async(mine), deadline)[1].mtime  # the current time on the server's clock
     swept = []
     for run_id in zk.wait(client.get_children_async(paths.DEMOS), deadline):
         root = paths.listed(paths.DEMOS, run_id)
@@ -120,7 +146,11 @@ def sweep(client: KazooClient, mine: str) -> list[str]:
 
 
 def remove(client: KazooClient, root: str, deadline: zk.Deadline) -> None:
-    """Delete a tree, deepest first; again while something is still added to it. Raises one of zk.NO_REPLY."""
+    """Delete a tree of znodes, deepest first. Start again if znodes are added in the meantime.
+
+    Raises:
+        Exception: One of ``zk.NO_REPLY``.
+    """
 
     def delete() -> None:
         for result in [client.delete_async(path) for path in zk.subtree(client, [root], deadline)]:

@@ -1,4 +1,4 @@
-"""A demo's run from start to end: options in, acts on the screen, a verdict and an exit status out."""
+"""This module runs a demo: it parses the options, runs the acts, and reports a verdict and an exit status."""
 
 import os
 import signal
@@ -36,9 +36,9 @@ from app.zookeeper import client as zk
 from app.zookeeper.surroundings import around
 
 _TOP = Path(__file__).resolve().parents[2]  # where app and lab are found
-# How often the main thread looks at what signal handlers and listeners have noted; they can't wake it.
+# Signal handlers and listeners cannot wake the main thread, so it polls their results this often.
 _TICK_S = 0.05
-# For removing a run's root, for a user who has pressed Ctrl-C twice; the third one ends it at once.
+# The time allowed for removing the run's root after a second Ctrl-C. A third Ctrl-C exits at once.
 _HURRY_S = 10.0
 # The simulation's workload for each of the course's demos, also for a copy that does not name it.
 _DEFAULT_WORLDS = {"easy": "eventual", "medium": "pair", "hard": "quorum"}
@@ -54,20 +54,34 @@ def _accept_pods_before_world(arguments: tuple[Any, ...], keywords: dict[str, An
 @translating_arguments(_accept_pods_before_world)
 @dataclass(frozen=True, slots=True)
 class Demo(Generic[Group]):
-    """What is one demo's own; the rest is the same for all."""
+    """The definition of a demo: everything in which it differs from other demos.
 
-    name: str  # as ``lab demo`` has it
+    Attributes:
+        name: The demo's name in ``lab demo``.
+        program: The program's name, for usage and error messages.
+        claim: One sentence for ``--help``.
+        guarantee: The property that the verdict is about, for ``--json`` and the timeline.
+        opening: The first act. It starts the participants and returns the group that is passed to ``play``.
+        play: Runs the acts of one protocol: "notes" (the naive version) or "full".
+        judge: Checks the history of one protocol.
+        operations: The default size of the workload, chosen so that a run takes less than half a minute.
+        quorum: Whether the demo accepts ``--n``, ``--w``, ``--r``, ``--weak`` and ``--watch``.
+        live: Whether the demo accepts ``--live``.
+        world: The simulation workload that tests the same protocol in hundreds of runs.
+        pods: Returns how many pods take part, and how many of them must remain for the run to continue.
+    """
+
+    name: str
     program: str
-    claim: str  # one sentence for ``--help``
-    guarantee: str  # what the verdict is about, for ``--json``
-    opening: Callable[[Stage], Group]  # the first act: brings the participants on stage
-    play: Callable[[Group, str], None]  # the acts of one protocol, "notes" or "full", with them
-    judge: Callable[[History], Verdict]  # of one protocol's history
-    operations: int = 120  # of the load, so that a run stays under half a minute
-    quorum: bool = False  # whether ``--n --w --r --weak --watch`` apply
-    live: bool = False  # whether ``--live`` does
-    world: str = ""  # of the simulation, where the same protocol has hundreds of runs
-    # How many take part, and how many of them must be left to go on.
+    claim: str
+    guarantee: str
+    opening: Callable[[Stage], Group]
+    play: Callable[[Group, str], None]
+    judge: Callable[[History], Verdict]
+    operations: int = 120
+    quorum: bool = False
+    live: bool = False
+    world: str = ""
     pods: Callable[[Options], tuple[int, int]] = lambda options: (5, 2)
 
     def __post_init__(self) -> None:
@@ -75,13 +89,20 @@ class Demo(Generic[Group]):
             object.__setattr__(self, "world", _DEFAULT_WORLDS.get(self.name, ""))
 
     def options(self, argv: Sequence[str] | None) -> Options:
-        """What ``argv`` asks for. Bad usage ends the process with one line and status 2."""
+        """Parse ``argv``. A usage error prints one line and exits with status 2."""
         kinds = {"quorum": self.quorum, "live": self.live}
         return parse(argv, program=self.program, claim=self.claim, operations=self.operations, **kinds)
 
 
 def main_of(demo: Demo[Any], argv: Sequence[str] | None) -> int:
-    """Run a demo; returns its exit status. Only bad usage ends the process from within."""
+    """Run a demo and return its exit status.
+
+    A usage error or a repeated Ctrl-C exits the process instead of returning.
+
+    Args:
+        demo: The demo's definition.
+        argv: The command-line arguments. None uses those of the process.
+    """
     sys.excepthook = no_verdict
     options = demo.options(argv)
     if options.watch_s is not None:
@@ -92,9 +113,9 @@ def main_of(demo: Demo[Any], argv: Sequence[str] | None) -> int:
             pods=lambda options: (0, 0),
         )
     try:
-        if isinstance(sys.stdout, TextIOWrapper):  # whose encoding may lack a quotation mark
+        if isinstance(sys.stdout, TextIOWrapper):  # its encoding may lack some quotation marks
             sys.stdout.reconfigure(errors="replace")
-        begin_log()  # a cut link is the lesson, and kazoo logs each one: LOGLEVEL=INFO shows it
+        begin_log()  # kazoo logs every cut link, which is expected here; LOGLEVEL=INFO shows these lines
         if not (IS_POSIX or options.simulated):
             print(f"{demo.program}: simulated: {IN_WSL}", file=sys.stderr)  # noqa: T201 (before the story)
         find_room()
@@ -109,7 +130,10 @@ def main_of(demo: Demo[Any], argv: Sequence[str] | None) -> int:
 
 
 def leave(status: int) -> NoReturn:
-    """End the process. At a usual exit kazoo would wait for green threads that no hub runs any more."""
+    """Flush the output and exit the process immediately.
+
+    In a normal exit, kazoo would wait for green threads whose event loop has stopped.
+    """
     sys.stdout.flush()
     sys.stderr.flush()
     os._exit(status)
@@ -129,7 +153,7 @@ def _history_file(file: Path | None) -> AbstractContextManager[TextIO | None]:
 
 
 def _run(demo: Demo[Any], options: Options, settings: Settings, sink: TextIO | None) -> int:
-    """Run in a green thread, which a signal or a lost ZooKeeper ends, cleanly."""
+    """Run the demo in a green thread, which is stopped cleanly on a signal or when ZooKeeper is lost."""
     out = sys.stderr if options.history == STANDARD_OUTPUT else sys.stdout
     story = Story(
         out, silent=options.json, color=options.color, step=options.step, simulated=options.simulated
@@ -144,14 +168,14 @@ def _run(demo: Demo[Any], options: Options, settings: Settings, sink: TextIO | N
         del frame
         signals.append(number)
         if len(signals) > 2:
-            os._exit(INTERRUPTED)  # a third signal: at once; the next run sweeps what is left
+            os._exit(INTERRUPTED)  # a third signal: exit at once; the next run removes what is left
 
     before = {number: signal.signal(number, note) for number in (signal.SIGINT, signal.SIGTERM)}
     thread = eventlet.spawn(runs.run)
     try:
         while not thread.dead:
             eventlet.sleep(_TICK_S)
-            if len(signals) > 1:  # a second one: nobody is waited for, and only our root is removed
+            if len(signals) > 1:  # a second signal: wait for no participant, only remove the run's data
                 if isinstance(runs, DemoRun):
                     runs.abandon()
                 leave(INTERRUPTED)
@@ -178,7 +202,12 @@ def _fatal_error(runs: "DemoRun | LivePublication") -> CannotGoOn | None:
 
 @dataclass
 class DemoRun:
-    """The part that may be interrupted at any moment, and always cleans up."""
+    """One execution of a demo. It can be interrupted at any time, and always cleans up.
+
+    Attributes:
+        policy_errors: Rejections caused by a server's policy. The first one ends the run.
+        ending: True once only the clean-up is left.
+    """
 
     _demo: Demo[Any]
     _options: Options
@@ -188,28 +217,28 @@ class DemoRun:
     _run: Run | None = None
     _stage: Stage | None = None
     _verdicts: dict[str, Verdict] = field(default_factory=dict)
-    policy_errors: list[ServerPolicyError] = field(default_factory=list)  # the first one ends the run
-    ending = False  # True: only cleaning up is left
+    policy_errors: list[ServerPolicyError] = field(default_factory=list)
+    ending = False
 
     @property
     def silent_s(self) -> float:
-        """Seconds since ZooKeeper was lost."""
+        """The seconds since the connection to ZooKeeper was lost, or 0 while it is connected."""
         return self._run.silent_s if self._run is not None else 0.0
 
     def abandon(self) -> None:
-        """Leave no znode and no file; for all else the end of the process will do."""
+        """Remove the run's znodes and files. The exit of the process releases everything else."""
         if self._run is not None:
             self._run.close(within_s=_HURRY_S)
         drop_own_folders()
 
     def run(self) -> int:
-        """Until the end; the exit status."""
+        """Run the demo to its end, print the result, and return the exit status."""
         try:
             with zk.on_policy_error(self.policy_errors.append), ExitStack() as closing:
                 try:
                     self._perform(closing)
                 finally:
-                    self.ending = True  # what is left is to clean up, and that is not interrupted
+                    self.ending = True  # the clean-up that follows must not be interrupted
         except Interrupted:
             self._story.say("interrupted: everything that this run created is removed")
             return INTERRUPTED
@@ -237,10 +266,12 @@ class DemoRun:
 
     def _perform(self, closing: ExitStack) -> None:
         options, hosts = self._options, self._settings.zk_hosts
-        own = closing.enter_context(zk.session(hosts, session_timeout_s=max(options.session_timeout_s, 10.0)))
+        root_client = closing.enter_context(
+            zk.session(hosts, session_timeout_s=max(options.session_timeout_s, 10.0))
+        )
         needed, least = self._demo.pods(options)
-        pods = choose_pods(options, needed, own, os.environ)
-        self._run = run = Run(own, self._demo.name, pods)
+        pods = choose_pods(options, needed, root_client, os.environ)
+        self._run = run = Run(root_client, self._demo.name, pods)
         closing.callback(run.close)
         run.open()
         sweep_folders()
@@ -269,31 +300,37 @@ class DemoRun:
         self._story.pause()
 
     def _conclude(self, verdict: Verdict, stage: Stage | None = None) -> int:
-        """Without a stage the run has broken off: then nothing but the verdict is reported."""
+        """Report the result and return the exit status.
+
+        ``stage`` is None if the run was aborted. The report then counts no operations and names no
+        participants.
+        """
         if self.policy_errors and verdict.outcome == "in doubt":
             return self._report_rejection(self.policy_errors[0])
         options = self._options
         judged = stage.history(options.shows[-1]) if stage else History()
-        names = [*(one.name for one in stage.participants), *stage.watched] if stage else []
+        names = [*(member.name for member in stage.participants), *stage.watched] if stage else []
         notes = self._verdicts.get("notes") if stage and len(self._verdicts) > 1 else None
         name, program, guarantee = self._demo.name, self._demo.program, self._demo.guarantee
         if self._stage is not None and options.timeline is not None:
             self._story.note(draw(self._stage, options.timeline, program, guarantee, self._verdicts, verdict))
         if verdict.outcome == "held" and judged.operations and self._demo.world and not in_a_pod():
-            harder = command("simulate", f"--world {self._demo.world}")
-            self._story.note(f"One run proves little. Hundreds: {whole(harder)}")
+            simulate_command = command("simulate", f"--world {self._demo.world}")
+            self._story.note(f"One run proves little. Hundreds: {whole(simulate_command)}")
         return conclude(self._story, options, (name, guarantee), (verdict, notes), judged, names)
 
 
 def start_over(seed: int) -> None:
-    """``--simulated``: become a process that plays this in virtual time.
+    """Restart the program in the simulation, in virtual time, for ``--simulated``.
 
-    A new one, since time must be virtual before anything else is imported; by name, since an image has none.
+    A new interpreter is needed because time must be virtual before anything else is imported. The
+    simulation is started by its module name and not imported, because the container image does not include
+    it.
 
     Raises:
-        BadSettingError: there is nothing that simulates, as in a pod.
+        BadSettingError: The simulation is not installed, as in a pod.
     """
     if not (_TOP / "lab").is_dir():
         raise BadSettingError("--simulated is for a clone of the project: this image has no simulation")
-    # -P: a folder "lab" where the user stands is not ours.
+    # -P keeps Python from importing another folder named "lab" from the working directory.
     begin_again("-P", "-m", "lab.simulated", str(seed), *sys.argv, PYTHONPATH=python_path(_TOP))

@@ -1,4 +1,4 @@
-"""``--timeline``: the run as one HTML page, written at its end whatever the verdict."""
+"""This module writes the HTML page for ``--timeline`` at the end of a run, whatever the verdict is."""
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -16,7 +16,11 @@ _TITLES = {"notes": "The notes' listing", "full": "The full protocol"}
 
 
 def opened(option: str, file: Path, mode: Literal["a", "w"]) -> TextIO:
-    """The file that this option names, to write to. Raises BadSettingError."""
+    """Open the file that a command-line option names, for writing or appending.
+
+    Raises:
+        BadSettingError: The file cannot be opened. The message names ``option``.
+    """
     try:
         return file.open(mode, encoding="utf-8")
     except OSError as error:
@@ -26,9 +30,13 @@ def opened(option: str, file: Path, mode: Literal["a", "w"]) -> TextIO:
 
 @contextmanager
 def writable(file: Path | None) -> Iterator[None]:
-    """Refuse at the start what can't be written at the end. Raises BadSettingError.
+    """Check before the block runs that the timeline can be written after it.
 
-    A page of an earlier run stays until there is a new one; a run that writes none leaves none.
+    The page of an earlier run is kept until a new page replaces it. A run that writes no page leaves no
+    empty file behind.
+
+    Raises:
+        BadSettingError: The file cannot be written.
     """
     if file is None:
         yield
@@ -45,11 +53,20 @@ def writable(file: Path | None) -> Iterator[None]:
 def draw(
     stage: Stage, file: Path, title: str, guarantee: str, verdicts: Mapping[str, Verdict], otherwise: Verdict
 ) -> str:
-    """Write the page; returns the line that says where it is, or why there is none.
+    """Write the timeline page, with one chapter for each protocol that recorded operations.
 
-    It has a chapter for each protocol that was played; ``otherwise``: the verdict where the run broke off.
+    Args:
+        stage: Supplies the histories and the participants.
+        file: Where to write the page.
+        title: The page's title.
+        guarantee: The property that the verdicts are about.
+        verdicts: The verdict for each protocol that ran to its end.
+        otherwise: The verdict for a protocol whose run was aborted.
+
+    Returns:
+        A line for the console that gives the page's path, or the reason why there is no page.
     """
-    participants = tuple(one.name for one in stage.participants)
+    participants = tuple(participant.name for participant in stage.participants)
     chapters = [
         Chapter(_TITLES[protocol], history, verdicts.get(protocol, otherwise), guarantee, participants)
         for protocol in stage.options.shows

@@ -1,4 +1,4 @@
-"""The participants' disks: a folder for each run, and what killed runs have left of theirs."""
+"""This module manages each run's temporary folder, which holds the disks of the participants."""
 
 import os
 import shutil
@@ -12,28 +12,32 @@ _FOLDER = "k8s-zk-demo-"
 
 
 def find_room() -> None:
-    """Raises BadSettingError where no temporary file can be written."""
+    """Check that temporary files can be written.
+
+    Raises:
+        BadSettingError: No temporary directory is writable.
+    """
     try:
-        tempfile.gettempdir()  # it tries them all
+        tempfile.gettempdir()  # tries every candidate directory
     except OSError as error:
         raise BadSettingError(f"no room for temporary files: is the disk full? ({error})") from error
 
 
 def run_folder() -> tempfile.TemporaryDirectory[str]:
-    """A new folder of this run, for a with statement."""
+    """Return a new temporary folder for this run, to be used in a ``with`` statement."""
     return tempfile.TemporaryDirectory(prefix=f"{_FOLDER}{os.getpid()}-", ignore_cleanup_errors=True)
 
 
 def drop_own_folders() -> None:
-    """Remove those of this process, also while they are in use."""
+    """Remove the run folders of this process, even if they are in use."""
     for folder in Path(tempfile.gettempdir()).glob(f"{_FOLDER}{os.getpid()}-*"):
         shutil.rmtree(folder, ignore_errors=True)
 
 
 def sweep_folders() -> None:
-    """Remove the folders of killed runs: their processes have ended."""
+    """Remove the folders of killed runs, which are those whose process does not exist."""
     if not IS_POSIX:
-        return  # to ask for a process would end it
+        return  # on Windows, os.kill(pid, 0) would stop the process
     for folder in Path(tempfile.gettempdir()).glob(f"{_FOLDER}*-*"):
         owner = folder.name.removeprefix(_FOLDER).partition("-")[0]
         try:
@@ -41,4 +45,4 @@ def sweep_folders() -> None:
         except ProcessLookupError:
             shutil.rmtree(folder, ignore_errors=True)
         except (PermissionError, ValueError):
-            continue  # another user's run that is alive, or no run's folder
+            continue  # a live run of another user, or not a run's folder

@@ -1,4 +1,4 @@
-"""A load: a crowd of clients that pause as people do, and what the screen says of them."""
+"""This module runs a workload of concurrent clients, and reports its progress and its outcomes."""
 
 import random
 import time
@@ -13,7 +13,7 @@ from app.demo.recording import NOT_A_RESULT
 from app.demo.register_client import RegisterClient as RegisterClient  # where earlier releases have it
 from app.demo.story import Story
 
-# A client's pause between two operations, in seconds: a load is a crowd of people, not a loop.
+# The range of a client's pause between two operations. Clients pause as people do, instead of looping.
 THINK_S = (0.01, 0.08)
 _TELL_EVERY_S = 1.0
 
@@ -26,10 +26,18 @@ def crowd(
     think_s: tuple[float, float] = THINK_S,
     enough: Callable[[], bool] = lambda: False,
 ) -> None:
-    """Have ``clients`` green threads do ``operations`` in all, by ``one(client)`` each, until ``enough()``.
+    """Run a workload with one green thread for each client, and wait until it is finished.
 
-    Each client does one at least, however late it begins. An ending that isn't a result is recorded where it
-    happened, and the client goes on. ``think_s``: least and most seconds between two operations of a client.
+    A client with a share of the operations performs at least one, however late it starts. If an operation
+    is refused or in doubt, the client continues with the next one.
+
+    Args:
+        clients: The number of clients.
+        operations: The total number of operations, divided evenly among the clients.
+        one: Performs and records one operation for the client with the given number, counted from 1.
+        choose: Draws the lengths of the pauses.
+        think_s: The shortest and longest pause between two operations of a client.
+        enough: Called after each operation. The client stops early if it returns True.
     """
 
     def client(number: int, share: int) -> None:
@@ -37,7 +45,7 @@ def crowd(
             try:
                 one(number)
             except NOT_A_RESULT:
-                # Recorded as refused or unknown; a person would pause, too, before the next try.
+                # The failure is already recorded. Pause before the next operation, as a person would.
                 eventlet.sleep(think_s[1])
             eventlet.sleep(choose.uniform(*think_s))
             if enough():
@@ -52,12 +60,12 @@ def crowd(
             thread.wait()
     finally:
         for thread in threads:
-            thread.kill()  # those that are left after an interrupt
+            thread.kill()  # some are still running after an interrupt
 
 
 @contextmanager
 def told_meanwhile(story: Story, so_far: Callable[[], str]) -> Iterator[None]:
-    """While the block runs, a line on the terminal says for how long it has, and what ``so_far`` returns."""
+    """Show a progress line with the elapsed time and the text from ``so_far`` while the block runs."""
     began = time.monotonic()
 
     def tell(draw: Callable[[str], None]) -> None:
@@ -74,6 +82,6 @@ def told_meanwhile(story: Story, so_far: Callable[[], str]) -> Iterator[None]:
 
 
 def endings(operations: Sequence[Operation]) -> str:
-    """How they ended, for the screen."""
+    """Return a line that counts the operations by outcome: ok, refused and unknown."""
     ended = Counter(operation.outcome for operation in operations)
     return f"of {len(operations)}: {ended['ok']} ok, {ended['refused']} refused, {ended['unknown']} unknown"

@@ -1,4 +1,7 @@
-"""The medium demo's participants: a primary-backup pair, its users, and the final look at both disks."""
+"""This module provides the medium demo's participants: a primary, its backup and their users.
+
+It also contains the workload and the final audit of both disks.
+"""
 
 import time
 import uuid
@@ -26,28 +29,34 @@ from app.zookeeper.reconcile import RECHECK_S
 
 Leading: TypeAlias = Primary | RemotePrimary
 
-# A backup that has missed an outcome sees it by its safety net, and drops what was aborted then.
+# A backup that missed an outcome finds it in its periodic recheck, and only then drops an aborted payload.
 _DROPPED_S = 1.5 * RECHECK_S
-# One participant lost at a time, and time to recover: a session has to expire before the backup takes over.
+# One participant fails at a time, with time to recover: a session must expire before the backup takes over.
 _FAULT_EVERY_S = (0.5, 2.5)
 _THINK_S = (0.05, 0.35)
-# A user who finds no primary, or a primary that refuses for the moment, tries again this long; in seconds.
+# How long a user retries while there is no primary, or while the primary refuses temporarily.
 _PATIENCE_S = 10.0
 _BREATH_S = 0.1
 
 
 class Pair:
-    """Two participants: the election makes one the primary and the other its backup."""
+    """Two participants, of which an election makes one the primary and the other the backup.
+
+    Attributes:
+        stage: The demo's harness.
+        submitted: The payload of every request that a user has made, by job id.
+        steps: The protocol steps so far, as (monotonic time in seconds, participant, step, job id).
+        participants: Both participants, after :meth:`bring`.
+    """
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
-        self.submitted: dict[str, str] = {}  # payload by job id, of all that any user has asked to store
-        # Seconds on the monotonic clock, who, what has just happened, the transaction's id.
+        self.submitted: dict[str, str] = {}
         self.steps: list[tuple[float, str, str, str]] = []
         self.participants: list[Participant] = []
 
     def bring(self) -> None:
-        """Both on stage; the first one to stand for election leads."""
+        """Start both participants and wait for their roles. The first one becomes the primary."""
         part = Part(kind="member")
         for name in self.stage.names("node", 2):
             roles, heard = partial(self._roles, name), partial(self._heard, name)
@@ -65,19 +74,23 @@ class Pair:
         self.stage.notify()
 
     def _heard(self, name: str, entry: Entry, at_ns: int) -> None:
-        """The same from a pod."""
+        """Record a protocol step that a pod has reported."""
         self.steps.append((at_ns / 1e9, name, entry.step, entry.job_id))
 
     def _folder(self, name: str) -> Disk:
         return Disk(disk_folder(self.stage.folder, name))
 
     def member(self, participant: Participant) -> Member | RemoteMember:
-        only = participant.role
-        assert isinstance(only, Member | RemoteMember)
-        return only
+        """Return a participant's member of the pair, which is local or in a pod."""
+        role = participant.role
+        assert isinstance(role, Member | RemoteMember)
+        return role
 
     def leader(self) -> Participant | None:
-        """The participant that acts as primary; of two that believe it, the one with the newer epoch."""
+        """Return the participant that acts as the primary, or None.
+
+        If both believe that they are the primary, return the one with the newer epoch.
+        """
         acting = [
             (primary.epoch.number, participant.name, participant)
             for participant in self.participants
@@ -86,100 +99,134 @@ class Pair:
         return max(acting)[2] if acting else None
 
     def primary(self) -> Leading | None:
+        """Return the current primary, or None if there is none."""
         leader = self.leader()
         return self.member(leader).primary if leader else None
 
     def leading(self) -> Leading:
-        """The primary that leads now. Raises NoBackup if none does."""
+        """Return the current primary.
+
+        Raises:
+            NoBackup: There is no primary at the moment.
+        """
         if (primary := self.primary()) is None:
             raise NoBackup("no primary leads at the moment: nothing was written")
         return primary
 
     def ready(self) -> tuple[Participant, Participant]:
-        """(primary's, backup's) participant, once both are in their roles."""
+        """Wait until both participants have their roles, and return them as (primary, backup).
+
+        Raises:
+            InDoubt: They were not ready in time.
+        """
 
         def both() -> bool:
-            """Whether the backup that the primary's epoch names is in its role, too."""
+            """Return whether there is a primary, and the backup named in its epoch has that epoch too."""
             if (primary := self.primary()) is None:
                 return False
-            named = [self.member(one).backup for one in self.participants if one.name == primary.epoch.backup]
+            named = [
+                self.member(node).backup for node in self.participants if node.name == primary.epoch.backup
+            ]
             return any(backup and backup.epoch.number == primary.epoch.number for backup in named)
 
         self.stage.require(both, "a primary leads and a backup is recorded", 20)
         leader = self.leader()
         assert leader is not None
-        return leader, next(one for one in self.participants if one is not leader)
+        return leader, next(node for node in self.participants if node is not leader)
 
     # -- users --
 
     def request(self) -> tuple[str, str]:
-        """(id, payload) of a new request."""
+        """Return the job id and the payload for a new request. Both are unique."""
         return str(uuid.uuid4()), self.stage.unique("order")
 
     def submit(self, user: str, job_id: str, payload: str, primary: Leading | None = None) -> None:
-        """One request to a primary, by default the one that leads; recorded. Raises Refused or InDoubt."""
-        asked = primary or self.leading()
-        self.record(user, job_id, payload, lambda: asked.submit(job_id, payload.encode()))
+        """Send one request and record it in the history.
+
+        Args:
+            user: The name under which the request is recorded.
+            job_id: The transaction's id.
+            payload: The text to store.
+            primary: The primary to send it to. The default is the current primary.
+
+        Raises:
+            Refused: The payload was not stored.
+            InDoubt: The outcome is unknown.
+        """
+        target = primary or self.leading()
+        self.record(user, job_id, payload, lambda: target.submit(job_id, payload.encode()))
 
     def record(self, user: str, job_id: str, payload: str, action: Callable[[], Any]) -> Any:
-        """Do and record a request; :meth:`audit` will look for its payload. Returns and raises as it does."""
+        """Call ``action``, record it as a write of ``payload``, and return its result.
+
+        An error from ``action`` is raised again. :meth:`audit` later searches for the payload.
+        """
         self.submitted[job_id] = payload
         return self.stage.write(user, self.stage.key(job_id), payload, action)
 
     # -- for the screen --
 
     def show_steps(self, job_id: str, asked: Stopwatch, answered: str) -> None:
-        """The steps of one transaction, in the order of time: what pods report may come in another."""
-        self.stage.until(lambda: len(self._steps(job_id)) >= 5, 2)  # all of them
-        rows = [(asked.ms(at), who, what) for at, who, what in self._steps(job_id)]
+        """Print the steps of one transaction, sorted by time, because pods may report them out of order.
+
+        Args:
+            job_id: The transaction's id.
+            asked: A stopwatch that was started when the user sent the request.
+            answered: The formatted time at which the user got the response.
+        """
+        self.stage.until(lambda: len(self._steps(job_id)) >= 5, 2)  # a transaction has five steps
+        rows = [(asked.ms(at), name, step) for at, name, step in self._steps(job_id)]
         self.stage.story.table(("after", "who", "what"), [*rows, (answered, "user", "is answered")])
         self.stage.story.look_with(f"{self.stage.chroot}{paths.backup_ack(job_id)}")
 
     def _steps(self, job_id: str) -> list[tuple[float, str, str]]:
-        # "ACK created" is what the backup hears when the primary may have committed already.
+        # The backup reports "ACK created" on ZooKeeper's reply, possibly after the primary has committed.
         return sorted(step[:3] for step in self.steps if step[3] == job_id and step[2] != "ACK created")
 
     def wipe(self, job_id: str) -> None:
-        """Empty the payload's znode, so that what is read afterwards comes from a disk."""
+        """Empty the payload's znode, so that a later read must come from a disk."""
         zk.wait(self.stage.client.set_async(paths.job(job_id), b""), zk.Deadline(zk.STEP_S))
 
     def listen(self, participant: Participant, listener: Callable[..., None]) -> None:
-        """Call the backup's listener as the watch on ``/jobs`` does; in a pod, it calls its own."""
+        """Call the backup's listener as the watch on ``/jobs`` would. A backup in a pod calls its own."""
         backup = self.member(participant).backup
-        asked = self.stage.client.get_children_async(paths.JOBS)
+        request = self.stage.client.get_children_async(paths.JOBS)
         if isinstance(backup, Backup):
-            listener(zk.wait(asked, zk.Deadline(zk.STEP_S)), client=backup)
+            listener(zk.wait(request, zk.Deadline(zk.STEP_S)), client=backup)
 
     def decision(self, job_id: str) -> str:
-        """The outcome's znode as it is now."""
+        """Return a line for the console with the current content of a transaction's outcome znode."""
         found = zk.get(self.stage.client, paths.outcome(job_id), zk.Deadline(zk.STEP_S))
         return f"{paths.outcome(job_id[:8])}: {found[0].decode()[:60] if found else '(nothing)'}..."
 
     # -- the end --
 
     def audit(self) -> None:
-        """Ask the primary for every payload, and look on both disks: for the checker."""
+        """Read every payload from the primary and from both disks, and record the results for the checker."""
         self.ready()
         stage = self.stage
         recorded = stage.history().by_key()
-        mine = [job_id for job_id in self.submitted if stage.key(job_id) in recorded]  # of this protocol
-        stage.until(lambda: not any(self._is_left_over(job_id) for job_id in mine), _DROPPED_S)
+        job_ids = [job_id for job_id in self.submitted if stage.key(job_id) in recorded]  # of this protocol
+        stage.until(lambda: not any(self._is_left_over(job_id) for job_id in job_ids), _DROPPED_S)
         primary = self.leading()
-        for job_id in mine:
+        for job_id in job_ids:
             stage.read("primary", stage.key(job_id), partial(_text_of, primary, job_id))
             for participant in self.participants:
                 found = self._on_disk(participant, job_id)
                 stage.recorder.observe(f"disk of {participant.name}", stage.key(job_id), found)
 
     def _is_left_over(self, job_id: str) -> bool:
-        """Whether a refused payload is still on a disk: the backup drops its copy on seeing the outcome."""
+        """Return whether a refused payload is still on a disk.
+
+        The backup drops its copy only when it sees the outcome.
+        """
         key = self.stage.key(job_id)
         outcomes = {op.outcome for op in self.stage.history().by_key()[key] if op.op == "write"}
-        return outcomes == {"refused"} and any(self._on_disk(one, job_id) for one in self.participants)
+        return outcomes == {"refused"} and any(self._on_disk(node, job_id) for node in self.participants)
 
     def copies(self, job_id: str) -> int:
-        """On how many of the two disks is what was submitted under this id."""
-        return sum(self._on_disk(one, job_id) is not None for one in self.participants)
+        """Return how many of the two disks hold the payload that was submitted with this id."""
+        return sum(self._on_disk(node, job_id) is not None for node in self.participants)
 
     def _on_disk(self, participant: Participant, job_id: str) -> str | None:
         member = self.member(participant)
@@ -194,36 +241,44 @@ def _text_of(primary: Leading, job_id: str) -> str | None:
 
 
 class NotesPair:
-    """The notes' primary and backup, in this process and in a corner of the run's root of their own."""
+    """The naive version's primary and backup. They run in this process, below a separate root znode.
+
+    Attributes:
+        backup: The participant that runs the backup.
+    """
 
     ROOT = "/notes"
 
     def __init__(self, stage: Stage) -> None:
         self._stage = stage
-        remove(stage.client, self.ROOT, zk.Deadline(10))  # of an act that was spoilt
+        remove(stage.client, self.ROOT, zk.Deadline(10))  # left by an earlier attempt at the act
         self.backup = stage.bring("notes-backup", self._roles, root=self.ROOT)
         self._primary = NotesPrimary(
             stage.session(chroot=stage.chroot + self.ROOT), ack_timeout_s=stage.options.ack_timeout_s
         )
 
     def _roles(self, client: KazooClient) -> list[NotesBackup]:
-        zk.ensure(client, paths.ROOTS, zk.Deadline(10))  # by its own session: servers lag behind each other
+        zk.ensure(client, paths.ROOTS, zk.Deadline(10))  # in its own session, as servers may lag
         return [NotesBackup(client, "notes-backup")]
 
     def submit(self, job_id: str) -> None:
-        """One request to the primary, recorded. Raises Refused when no ACK has come in time."""
+        """Send one request to the primary and record it.
+
+        Raises:
+            Refused: No ACK arrived in time.
+        """
         payload, key = self._stage.unique("order"), self._stage.key(job_id)
         self._stage.write("user", key, payload, lambda: self._primary.submit(payload.encode(), job_id))
 
     def wait_for_ack(self, job_id: str) -> None:
-        """Until the backup has acknowledged it; then what it has is recorded."""
+        """Wait until the backup has acknowledged a request, and record the payload that it holds."""
         kept = self.backup.role.acknowledged
         self._stage.require(lambda: job_id in kept, "the backup has acknowledged it")
         self._stage.recorder.observe("notes-backup", self._stage.key(job_id), kept[job_id].decode())
 
 
 def under_load(pair: Pair) -> None:
-    """The act with the load: stubborn users, each with one request after another, under faults."""
+    """Run the act with the workload: users send requests and retry them while faults are injected."""
     stage = pair.stage
 
     def request(number: int) -> None:
@@ -243,10 +298,17 @@ def under_load(pair: Pair) -> None:
 
 
 def insist(pair: Pair, job_id: str, payload: bytes) -> None:
-    """The same id again, at the present primary, until there is a decision. Raises the last answer."""
-    patience = zk.Deadline(_PATIENCE_S)
+    """Submit a request to the current primary, and retry with the same id until it is decided.
+
+    Raises:
+        Aborted: The transaction was aborted.
+        InDoubt: Time ran out, and at least one attempt had an unknown outcome.
+        NoBackup: Time ran out, and the last attempt found no primary or no backup.
+        Fenced: Time ran out, and the last attempt reached a deposed primary.
+    """
+    deadline = zk.Deadline(_PATIENCE_S)
     doubt: InDoubt | None = None
-    last: LessonError
+    last_error: LessonError
     while True:
         try:
             pair.leading().submit(job_id, payload)
@@ -254,10 +316,10 @@ def insist(pair: Pair, job_id: str, payload: bytes) -> None:
         except Aborted:
             raise
         except InDoubt as error:
-            doubt = last = error
+            doubt = last_error = error
         except (NoBackup, Fenced) as error:
-            # This attempt did nothing; an earlier one without an answer still may have.
-            last = doubt or error
-        if patience.passed:
-            raise last
+            # This attempt had no effect, but an earlier attempt without a response may have had one.
+            last_error = doubt or error
+        if deadline.passed:
+            raise last_error
         pair.stage.rest(_BREATH_S)

@@ -1,7 +1,7 @@
-"""The participants: each has its own session, on its own link, and if need be its own disk.
+"""This module defines a demo's participants. Each has its own session, its own link and, if needed, a disk.
 
-Every fault to a participant is recorded here. Its body carries it out: one in this process
-(``app.cluster.guest_actor``), or a pod's (``app.demo.pods``).
+``Participant`` records every fault in the history and passes it to the participant's body, which applies it.
+The body runs in this process (``app.cluster.guest_actor``) or in a pod (``app.demo.pods``).
 """
 
 from collections.abc import Callable
@@ -14,7 +14,7 @@ from app.cluster.guest_actor import Actor
 from app.demo.pods import GuestPod
 from app.signatures import Arguments, translating_arguments
 
-# "gone": its pod has really died. The others are what this run did to it.
+# "gone" means that the pod has really died. "cut", "slow" and "crashed" are faults that this run injected.
 State = Literal["up", "cut", "slow", "crashed", "gone"]
 
 
@@ -28,14 +28,20 @@ def _accept_recorder_keyword(arguments: tuple[Any, ...], keywords: dict[str, Any
 @translating_arguments(_accept_recorder_keyword)
 @dataclass(eq=False)
 class Participant:
-    """One participant: a name for the screen, the history and the znodes, and a body."""
+    """One participant of a demo, into which faults can be injected.
+
+    Attributes:
+        name: Its name on the console, in the history and in znodes.
+        body: Runs its role, in this process or in a pod.
+        state: The active fault, "up" if there is none, or "gone" if its pod has died.
+    """
 
     name: str
     body: Actor | GuestPod
     _recorder: Recorder
     _say: Callable[[str], None] = lambda line: None
     state: State = "up"
-    _before: State = "up"  # it was gone
+    _before: State = "up"  # the state before it became "gone"
 
     def __post_init__(self) -> None:
         if isinstance(self.body, GuestPod):
@@ -43,24 +49,31 @@ class Participant:
 
     @property
     def role(self) -> Any:
-        """What it does here; participants have one role each."""
+        """The participant's only role, such as a configuration replica or a member of the pair."""
         return self.body.roles[0]
 
     @property
     def acts(self) -> bool:
-        """Whether it can do anything: it is neither crashed nor gone."""
+        """Whether the participant is running, that is, neither crashed nor gone."""
         return self.state not in ("crashed", "gone")
 
     def cut(self) -> None:
+        """Cut the participant's link to ZooKeeper, as a network partition would."""
         if self._becomes("cut", "cut"):
             self.body.cut()
 
     def slow(self, delay_s: float) -> None:
+        """Delay the traffic on the participant's link by ``delay_s`` seconds in each direction."""
         if self._becomes("slow", "slow"):
             self.body.slow(delay_s)
 
     def heal(self) -> None:
-        """Undo a cut or a slow; a crashed participant is restarted. Raises Unreachable or InDoubt."""
+        """Heal a cut or slow link, or restart the participant if it has crashed.
+
+        Raises:
+            Unreachable: The restarted participant could not connect to ZooKeeper.
+            InDoubt: Its pod did not respond.
+        """
         if self.state == "crashed":
             self.restart()
         elif self.state in ("cut", "slow"):
@@ -69,37 +82,53 @@ class Participant:
             self._is_up()
 
     def crash(self) -> None:
-        """Gone in the middle of whatever it did. The server finds out by its silence."""
+        """Stop the participant abruptly. ZooKeeper notices only when the session times out."""
         if self.state != "crashed" and self._becomes("crashed", "crash"):
             self.body.crash()
 
     def restart(self) -> None:
-        """Back with an empty memory, a new session, and the disk as it was. Raises Unreachable or InDoubt."""
+        """Restart the participant with empty memory, a new session and its existing disk.
+
+        Raises:
+            Unreachable: It could not connect to ZooKeeper.
+            InDoubt: Its pod did not respond.
+        """
         if self.state != "gone":
             self._recorder.fault("restart", self.name)
             self.body.restart()
             self._is_up()
 
     def lost(self) -> None:
-        """Its pod has died, or lost its session: not our doing, and nothing can be ordered."""
+        """Record that the pod has died or lost its session.
+
+        The run did not inject this fault. The participant accepts no commands until it returns.
+        """
         if self.state != "gone":
             self._recorder.fault("gone", self.name)
             self._before, self.state = self.state, "gone"
             self._say(f"({self.name} is gone: its pod has died, or lost its session)")
 
     def returned(self, fresh: bool) -> None:
-        """Its pod is back; ``fresh``: with an empty memory, and it plays its part again."""
+        """Record that the pod is back.
+
+        Args:
+            fresh: Whether it restarted its role with empty memory. Otherwise it resumes its previous state.
+        """
         if self.state == "gone":
             self._recorder.fault("back", self.name)
             self.state = "up" if fresh else self._before
             self._say(f"({self.name} is back)")
 
     def close(self) -> None:
-        """End in an orderly way; harmless in any state."""
+        """Shut the participant down cleanly. This is safe in every state."""
         self.body.close()
 
     def _becomes(self, state: State, fault: str) -> bool:
-        """Record it before it is done: in doubt it may have happened. False if the participant is gone."""
+        """Record a fault and set the state. Return False instead if the participant is gone.
+
+        The fault is recorded before it is applied, because a command without a response may still take
+        effect.
+        """
         if self.state == "gone":
             return False
         self._recorder.fault(fault, self.name)
@@ -112,7 +141,10 @@ class Participant:
 
 
 def disk_folder(parent: Path, name: str) -> Path:
-    """A participant's own disk: a folder that outlives its crashes, and goes with the run."""
+    """Return the folder that serves as a participant's disk, and create it if necessary.
+
+    The folder survives the participant's crashes and is removed with the run.
+    """
     folder = parent / name
     folder.mkdir(exist_ok=True)
     return folder

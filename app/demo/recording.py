@@ -1,4 +1,4 @@
-"""Doing an operation and recording how it ended: a result, refused, or unknown; and a run's records."""
+"""This module performs operations and records their outcomes in a history: ok, refused or unknown."""
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator
@@ -11,7 +11,7 @@ from app.checker.history import History, Pending, Recorder, Value, Version
 from app.errors import LessonError, Refused
 from app.zookeeper import client as zk
 
-# Every ending that is not a result. What is none of these is a bug, and may show as one.
+# The expected ways in which an operation can fail. Any other exception is a bug and is left to propagate.
 NOT_A_RESULT: tuple[type[Exception], ...] = (LessonError, *zk.NO_REPLY)
 
 
@@ -23,9 +23,15 @@ def recorded_write(
     action: Callable[[], Any],
     answered_by: Collection[str] = (),
 ) -> Any:
-    """Do and record a write, with the version that ``action`` returns if it is one. Raises as it does.
+    """Perform a write, record it, and return its result. An error from ``action`` is raised again.
 
-    ``action`` may fill ``answered_by``.
+    Args:
+        recorder: Receives the operation.
+        process: The writer's name in the history.
+        key: The key in the history.
+        value: The value that is written.
+        action: Performs the write. If it returns a plain tuple, that is recorded as the version.
+        answered_by: The names of the hosts that responded. ``action`` may fill this collection.
     """
     pending = recorder.invoke(process, "write", key, value, answered_by)
     with otherwise_recorded(pending):
@@ -41,9 +47,16 @@ def recorded_read(
     action: Callable[[], tuple[Value, Version | None]],
     answered_by: Collection[str] = (),
 ) -> Value:
-    """Do and record a read of (value, version); ended otherwise, it has seen nothing. Raises as it does.
+    """Perform a read, record it, and return the value. An error from ``action`` is raised again.
 
-    ``action`` may fill ``answered_by``.
+    A read that fails is recorded without a value.
+
+    Args:
+        recorder: Receives the operation.
+        process: The reader's name in the history.
+        key: The key in the history.
+        action: Performs the read and returns (value, version).
+        answered_by: The names of the hosts that responded. ``action`` may fill this collection.
     """
     pending = recorder.invoke(process, "read", key, None, answered_by)
     with otherwise_recorded(pending):
@@ -54,7 +67,7 @@ def recorded_read(
 
 @contextmanager
 def otherwise_recorded(pending: Pending) -> Iterator[None]:
-    """Write down an ending that is not a result, and let it go on."""
+    """Record the operation as refused or unknown if the block fails, and raise the error again."""
     try:
         yield
     except Refused as refusal:
@@ -66,53 +79,66 @@ def otherwise_recorded(pending: Pending) -> Iterator[None]:
 
 
 class Records:
-    """What a run records, in this process and in those of its load."""
+    """The history of a run, collected from this process and from the processes of its workload.
+
+    Attributes:
+        recorder: Records the operations of this process.
+        protocol: The protocol that is being shown: "full", or "notes" for the naive version.
+    """
 
     def __init__(self, recorder: Recorder, sink: TextIO | None = None) -> None:
-        """``sink``: where the history goes, a line for each operation; None: nowhere."""
-        self.recorder = recorder  # this process's
-        self.protocol = "full"  # or "notes": what is shown at the moment
+        """Start the history. ``sink``, if given, receives the lines that :meth:`include` adds."""
+        self.recorder = recorder
+        self.protocol = "full"
         self._sink = sink
         self._included = History()
         self._numbers = count(3001)
         self._texts: Counter[str] = Counter()
 
     def unique(self, prefix: str) -> str:
-        """A text that was never written before: red-1, red-2, ..."""
+        """Return a text that this run has not used yet: red-1, red-2 and so on for the prefix "red"."""
         self._texts[prefix] += 1
         return f"{prefix}-{self._texts[prefix]}"
 
     def fresh(self) -> int:
-        """A number that was never written before: unique values make a history decidable."""
+        """Return a number that this run has not used yet.
+
+        Unique values let the checker tell which write a read has seen.
+        """
         return next(self._numbers)
 
     def key(self, name: str) -> str:
-        """The history's key; the two protocols use different ones."""
+        """Return the history key for a name. Its prefix keeps the two protocols apart."""
         return f"{self.protocol}/{name}"
 
     def write(self, process: str, key: str, value: Value, action: Callable[[], Any]) -> Any:
-        """Do and record a write; its ending is recorded as it was, and raised if it isn't a result."""
+        """Perform and record a write with this run's recorder. See :func:`recorded_write`."""
         return recorded_write(self.recorder, process, key, value, action)
 
     def read(self, process: str, key: str, action: Callable[[], Value]) -> Value:
-        """Do and record a read; its ending is recorded as it was, and raised if it isn't a result."""
+        """Perform and record a read whose ``action`` returns only a value. See :func:`recorded_read`."""
         return recorded_read(self.recorder, process, key, lambda: (action(), None))
 
     def include(self, history: History) -> None:
-        """Take in what other processes have recorded."""
+        """Add a history that other processes have recorded."""
         self._included = History.merged([self._included, history])
         if self._sink is not None:
             self._sink.writelines(f"{line}\n" for line in history.lines())
 
     def history(self, protocol: str | None = None) -> History:
-        """Everything recorded, by all processes; of one protocol, with the keys' plain names."""
-        whole = History.merged([self.recorder.history(), self._included])
+        """Return the history of all processes.
+
+        Args:
+            protocol: Keep only this protocol's operations, and remove the prefix from their keys. All
+                faults are kept.
+        """
+        merged = History.merged([self.recorder.history(), self._included])
         if protocol is None:
-            return whole
+            return merged
         prefix = f"{protocol}/"
         wanted = [
             replace(operation, key=operation.key.removeprefix(prefix))
-            for operation in whole.operations
+            for operation in merged.operations
             if operation.key.startswith(prefix)
         ]
-        return History.of([*wanted, *whole.faults])
+        return History.of([*wanted, *merged.faults])

@@ -1,7 +1,8 @@
-"""The hard demo's participants: hosts of one replica each, and a way to each replica through its host's link.
+"""This module provides the hard demo's participants: one host for each replica of a quorum register.
 
-With pods the way is direct: then cutting or slowing a host's link harms its session alone, and the only fault
-that a client can feel is a host's death, which the servers notice when its session has expired.
+Clients reach each replica through the link of its host. If the hosts are pods, clients connect directly
+instead. Cutting or slowing a host's link then affects only the host's own session. The only fault that a
+client can notice is a host's death, which ZooKeeper detects when the host's session expires.
 """
 
 import uuid
@@ -30,11 +31,12 @@ from app.zookeeper import client as zk, paths
 
 OBJECT = "histogram_matrix"
 _TIMEOUT_S = 2.0
-# A death is noticed when a session has expired: so with pods a load goes on for longer, and faults are rarer.
+# A pod's death is noticed only when its session expires, so with pods the workload is slower and faults are
+# rarer.
 _SLOW_THINK_S = (0.15, 0.6)
 _FAULTS_S, _SLOW_FAULTS_S = (0.15, 0.6), (0.4, 1.6)
 _BREATH_S = 0.2
-# A session of two seconds expires within three; the longest that --session-timeout-s admits takes more.
+# A two-second session expires within three seconds. The longest --session-timeout-s exceeds this limit.
 DEATH_IS_NOTICED_S = 20.0
 
 _SERVED = "a replica is out of reach while its host is dead; its data stays, and may be stale afterwards."
@@ -43,18 +45,28 @@ _AFAR = f"{_SERVED} A host's death is noticed when its session has expired"
 
 
 class ReplicaSet:
-    """Hosts, links and sessions."""
+    """The hosts of a register's replicas, and the sessions through which clients reach them.
+
+    Replicas and their hosts are numbered from 1.
+
+    Attributes:
+        stage: The demo's harness.
+        quorum: N, W and R.
+        overlaps: Whether R + W > N, so that every read quorum intersects every write quorum.
+        hosts: The host of replica i, at index i - 1.
+        clients: One ZooKeeper client for each replica, connected through its host's link. The functions
+            from the lecture notes take this list as ``client``.
+    """
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
         self.quorum: Quorum = stage.options.quorum
-        self.overlaps = self.quorum.r + self.quorum.w > self.quorum.n  # every read meets the last write
-        self.hosts: list[Participant] = []  # of replica i (from 1), at place i - 1
-        # A session to reach each replica, through its host's link; what the notes' functions take as
-        # ``client``.
+        self.overlaps = self.quorum.r + self.quorum.w > self.quorum.n
+        self.hosts: list[Participant] = []
         self.clients: list[Any] = []
 
     def bring(self) -> None:
+        """Start the hosts, open a session to each replica, and wait until all are served."""
         for index, name in enumerate(self.stage.names("host", self.quorum.n), 1):
             part = Part(kind="host", index=index)
             host = self.stage.bring(name, partial(self._roles, index, name), part=part)
@@ -66,7 +78,7 @@ class ReplicaSet:
         return [ReplicaHost(client, index, name)]
 
     def introduce(self) -> None:
-        """For the screen: what is real here, and the rule; and where the hosts' znodes are."""
+        """Print how replicas fail in this run and whether R + W > N, and name the hosts' znodes."""
         q, say = self.quorum, self.stage.story.say
         say(_AFAR if self.remote else _AT_HOME)
         say(f"R+W = {q.r + q.w} {'>' if self.overlaps else '<='} {q.n}")
@@ -77,13 +89,16 @@ class ReplicaSet:
 
     @property
     def remote(self) -> bool:
-        """Whether pods host the replicas, so that only a host's death is a fault."""
+        """Whether pods host the replicas. Clients then notice no fault except a host's death."""
         return bool(self.stage.pods)
 
     def client(self, name: str, object_id: str = OBJECT, **options: Any) -> RegisterClient:
-        """A recorded client of the object, which is created if need be, by the protocol that is shown.
+        """Return a client of the protocol that is being shown. Its operations are recorded.
 
-        ``options``: of its :class:`Answers`.
+        Args:
+            name: The client's name in the history.
+            object_id: The object to read and write. It is created if it does not exist.
+            **options: Callbacks for the client's :class:`Answers`.
         """
         replicas = HostedReplicas(object_id, self.clients, self.hosted)
         stage = self.stage
@@ -99,12 +114,15 @@ class ReplicaSet:
         return client
 
     def act(self, title: str, scene: str | None = None) -> None:
-        """Begin an act, with every host whole."""
+        """Begin an act and heal all hosts. The arguments are those of ``Story.act``."""
         self.stage.story.act(title, scene)
         self.up()
 
     def missed_writes(self, write: Callable[[str], object]) -> None:
-        """Three writes, of which two miss some replicas; then 1, 2, 3 are there to be read."""
+        """Call ``write`` three times, and let the last two writes each miss two replicas.
+
+        Afterwards only replicas 1, 2 and 3 are available for reading.
+        """
         red, green, blue = (self.stage.unique(colour) for colour in ("red", "green", "blue"))
         write(red)
         self.only(1, 4, 5)
@@ -115,7 +133,10 @@ class ReplicaSet:
         self.stage.story.say(f"write {red} to all; {green} with 2 and 3 down; {blue} with 1 and 4 down")
 
     def losing(self, *numbers: int) -> RegisterClient:
-        """A client whose next write loses these hosts when it knows its version, and has stored nothing."""
+        """Return a client whose next write crashes the given hosts.
+
+        The hosts crash when the write has learned its version, before it has stored anything.
+        """
         answers: list[int] = []
 
         def die_before_the_stores(index: int, held: object) -> None:
@@ -126,14 +147,17 @@ class ReplicaSet:
         return self.client("client-1", on_answer=die_before_the_stores)
 
     def half_a_write(self, value: str, index: int) -> None:
-        """What a client leaves that dies after its first store: a new version, at one replica alone."""
+        """Store a new version at replica ``index`` only, like a client that dies during a write.
+
+        The write is recorded with an unknown outcome.
+        """
         replicas, deadline = HostedReplicas(OBJECT, self.clients, self.hosted), zk.Deadline(_TIMEOUT_S)
 
         def store_once() -> None:
-            found = [replicas.reading(one, deadline) for one in range(1, self.quorum.n + 1)]
-            held = [one for one in found if isinstance(one, Reading)]
+            found = [replicas.reading(each, deadline) for each in range(1, self.quorum.n + 1)]
+            held = [each for each in found if isinstance(each, Reading)]
             offered = Versioned(
-                next_version([one.held for one in held], uuid.uuid4().hex[:12]), value.encode()
+                next_version([each.held for each in held], uuid.uuid4().hex[:12]), value.encode()
             )
             replicas.store(index, encode(offered), -1, deadline)
             raise InDoubt("its client has died")
@@ -144,39 +168,41 @@ class ReplicaSet:
     # -- faults, to single hosts --
 
     def die(self, *numbers: int) -> None:
-        """These hosts crash; returns when their replicas can't be reached."""
+        """Crash the given hosts, and wait until their replicas are unreachable."""
         for number in numbers:
             self.hosts[number - 1].crash()
         self.stage.require(lambda: self.dead(*numbers), "they are unreachable", 20)
 
     def dead(self, *numbers: int) -> bool:
-        """Whether none of these replicas can be reached."""
+        """Return whether all of the given replicas are unreachable."""
         if not self.remote:
             return not any(self.clients[number - 1].connected for number in numbers)
         found = self._seen_hosts()
         return all(found[number - 1] is None for number in numbers)
 
     def hosted(self, index: int) -> bool:
-        """Whether this replica has a host now, as far as is known."""
-        if not self.remote and self.clients[index - 1].connected:  # a crash here takes the link along
+        """Return whether a replica has a host. If ZooKeeper does not respond, assume that it has."""
+        if not self.remote and self.clients[index - 1].connected:  # a local crash also breaks the link
             return True
         with suppress(*zk.NO_REPLY):
             return self._seen_hosts()[index - 1] is not None
         return True
 
     def up(self) -> None:
-        """Every host is whole again; returns when every replica is served and can be reached."""
+        """Heal all hosts, and wait until their replicas are served and reachable."""
         self.stage.heal()
-        self.stage.require(lambda: all(one.connected for one in self.clients), "every replica is reachable")
+        self.stage.require(
+            lambda: all(zk_client.connected for zk_client in self.clients), "every replica is reachable"
+        )
         self.stage.require(lambda: self._served() == len(self.stage.present), "every replica is served")
 
     def only(self, *numbers: int) -> None:
-        """These hosts live, and no other does."""
+        """Heal the given hosts and crash all others."""
         self.up()
         self.die(*(number for number in range(1, self.quorum.n + 1) if number not in numbers))
 
     def _served(self) -> int:
-        """How many replicas are served by their hosts' present sessions; a former session doesn't count."""
+        """Count the replicas that are served by their host's current session, not an earlier one."""
         return sum(
             host.state == "up" and seen is not None and seen.session == host.body.session
             for host, seen in zip(self.hosts, self._seen_hosts(), strict=True)
@@ -185,32 +211,45 @@ class ReplicaSet:
     def _seen_hosts(self) -> list[observed.Holder | None]:
         return observed.hosts(self.stage.client, self.quorum.n, zk.Deadline(2))
 
-    # -- looking --
+    # -- inspecting the replicas --
 
     def holdings(self, object_id: str = OBJECT) -> list[tuple[str, str, str]]:
-        """For the screen: (replica, version, value) of each, from the znodes themselves, as they are now."""
+        """Read the replicas' znodes directly, and return (replica, version, value) rows for display."""
         zk.wait(self.stage.client.sync_async("/"), zk.Deadline(2))
         found = observed.znodes(self.stage.client, object_id, self.quorum.n, zk.Deadline(2))
-        return [(str(index), *_holding(one)) for index, one in enumerate(found, 1)]
+        return [(str(index), *_holding(znode)) for index, znode in enumerate(found, 1)]
 
     def holding(self, value: str) -> str:
-        """Which replicas have it now."""
+        """Return the numbers of the replicas that hold a value, separated by commas, or "none"."""
         return ", ".join(index for index, _, held in self.holdings() if held == value) or "none"
 
     def show(self, object_id: str = OBJECT, version: str = "version") -> list[tuple[str, str, str]]:
-        """What each replica holds, as a table on the screen; and as it stands there."""
+        """Print a table of what each replica holds, and return its rows.
+
+        Args:
+            object_id: The object whose replicas are shown.
+            version: The heading of the version column.
+        """
         self.stage.story.table(("replica", version, "value"), held := self.holdings(object_id))
         return held
 
     def show_changes(self, before: list[tuple[str, str, str]], what: str) -> str:
-        """What each replica held before, and what it holds now; returns which have changed."""
+        """Print what each replica held before an operation and what it holds now.
+
+        Args:
+            before: The rows that :meth:`holdings` returned before the operation.
+            what: The operation's name, for the column heading.
+
+        Returns:
+            The numbers of the replicas that changed, separated by commas, or "none".
+        """
         pairs = list(zip(before, self.holdings(), strict=True))
         rows = [(new[0], " ".join(old[1:]), " ".join(new[1:])) for old, new in pairs]
         self.stage.story.table(("replica", f"before {what}", "after it"), rows)
         return ", ".join(new[0] for old, new in pairs if old != new) or "none"
 
     def show_and_read(self, newest: str) -> None:
-        """With all hosts back, what each replica holds, and so which are stale; then a read."""
+        """Heal all hosts, print which replicas lack the value ``newest``, and then read."""
         self.up()
         stale = [index for index, _, value in self.show() if value != newest]
         found = self.client("client-2").read()
@@ -222,7 +261,10 @@ class ReplicaSet:
     # -- the act with the load --
 
     def load(self) -> None:
-        """The load of the protocol that is shown, in processes of its own, under faults; and its verdict."""
+        """Run the current protocol's workload under faults, and print the checker's verdict.
+
+        The clients run in separate processes, unless the run is simulated.
+        """
         stage, options, q = self.stage, self.stage.options, self.quorum
         object_id = stage.unique("under_load")
         self.up()
@@ -252,13 +294,16 @@ class ReplicaSet:
             timeout_s=_TIMEOUT_S,
             think_s=_SLOW_THINK_S if self.remote else THINK_S,
             harmed=stage.options.faults == "random" and not self.remote,
-            parted=stage.servers is not None,  # those are surely mended
+            parted=stage.servers is not None,  # server faults are always healed
             began_s=stage.turns.began_s,
         )
 
 
 def usual_load(stage: Stage, object_id: str, links: list[str]) -> RegisterLoad:
-    """On this object, as the run's options have it, by the protocol that is shown."""
+    """Return the workload for an object, from the run's options and the protocol that is being shown.
+
+    ``links`` holds the connection string through which each replica is reached.
+    """
     options, q = stage.options, stage.options.quorum
     return RegisterLoad(
         links=links,
@@ -275,7 +320,7 @@ def usual_load(stage: Stage, object_id: str, links: list[str]) -> RegisterLoad:
 
 
 def _holding(znode: tuple[bytes, Any] | None) -> tuple[str, str]:
-    """The version and the value, for the screen."""
+    """Return a znode's version and value, formatted for the console."""
     if znode is None:
         return "lost", ""
     data, stat = znode
@@ -287,21 +332,26 @@ def _holding(znode: tuple[bytes, Any] | None) -> tuple[str, str]:
 
 
 def shown(version: Version) -> str:
+    """Format a version for the console as (counter, first four characters of the writer's id)."""
     return f"({version.counter}, {version.writer[:4] or '-'})"
 
 
-# --- acts for other settings than the usual one: pods as hosts, and quorums that don't meet ---
+# --- acts for special settings: pods as hosts, and quorums that do not overlap ---
 
 
 def hosts_die_while_a_client_writes(replicas: ReplicaSet) -> None:
-    """With pods no death can be timed between two acknowledgements: a client writes until it is noticed."""
+    """Run the act in which two hosts crash while a client writes.
+
+    With pods, a crash cannot be timed to fall between two acknowledgements. The client therefore keeps
+    writing until ZooKeeper has noticed both crashes.
+    """
     stage, story = replicas.stage, replicas.stage.story
     replicas.act("two hosts die while a client writes", "two lost")
     client, writes = replicas.client("client-1"), 0
     for number in (2, 3):
         replicas.hosts[number - 1].crash()
-    patience = zk.Deadline(DEATH_IS_NOTICED_S)
-    while not (noticed := replicas.dead(2, 3)) and not patience.passed:
+    deadline = zk.Deadline(DEATH_IS_NOTICED_S)
+    while not (noticed := replicas.dead(2, 3)) and not deadline.passed:
         client.write()
         writes += 1
         stage.rest(_BREATH_S)
@@ -314,7 +364,7 @@ def hosts_die_while_a_client_writes(replicas: ReplicaSet) -> None:
 
 
 def what_weak_costs(replicas: ReplicaSet) -> None:
-    """``--weak``: a read quorum that doesn't meet the write's returns what was overwritten."""
+    """Run the act for ``--weak``: a read that misses the write quorum returns a stale value."""
     stage, story, q = replicas.stage, replicas.stage.story, replicas.quorum
     replicas.act(f"--weak: R+W = {q.r + q.w} <= N = {q.n}", "small quorums")
     client = replicas.client("client-1")

@@ -1,4 +1,8 @@
-"""What the acts of a demo play on: participants, a recorder, a story, a load under faults, a way to wait."""
+"""This module provides the stage, the harness that the acts of a demo work with.
+
+The stage starts participants, records the history, prints to the console, runs a workload under faults and
+waits for conditions.
+"""
 
 import logging
 import os
@@ -36,67 +40,90 @@ from app.zookeeper.surroundings import around
 
 log = logging.getLogger(__name__)
 
-# ZooKeeper may be away for this long (its leader dies, a server restarts) before a run gives up.
+# A run gives up when ZooKeeper is unavailable for this long. Leader elections and restarts take less.
 LOST_AFTER_S = 30.0
-# An act that ZooKeeper's absence has spoilt is played again, with new values: this often in all.
+# The most attempts at an act that is disturbed by a ZooKeeper outage. Each attempt uses new values.
 _TAKES = 3
-# A pod that has died is started again by its controller, if it has one, within this time.
+# How long to wait for a controller to restart a pod that has died.
 RETURN_S = 20.0
-# Between two orders of the nemesis to participants, in seconds.
+# The shortest and longest pause between two faults that the nemesis injects into participants.
 _FAULT_EVERY_S = (0.1, 0.6)
-_SESSIONS = 2  # that the longest fault outlives
+_SESSIONS = 2  # the longest fault lasts this many session timeouts
 _NONE = "no fault"
 
 Group = TypeVar("Group")  # the participants as an act uses them: Copies, a Pair, a ReplicaSet
 
 
 class CannotGoOn(Exception):
-    """The run ends here, in doubt. It is no operation's ending, so no act catches it."""
+    """The run must stop with the verdict "in doubt".
+
+    This is not the outcome of an operation, so no act catches it.
+    """
 
 
 @dataclass(eq=False)
 class Stage(Waiting, Records):
-    """What the acts play on."""
+    """The harness that the acts of a demo work with. It inherits methods for waiting and for recording.
+
+    Attributes:
+        options: The run's options. The session timeout is replaced by the one that the servers granted.
+        story: The console output.
+        recorder: Records the operations and faults of this process.
+        run: The run's root znode.
+        client: A client in the run's chroot. It uses no link, so faults of participants do not affect it.
+        hosts: ZooKeeper's connection string.
+        folder: The parent folder of the participants' disks. It is removed with the run.
+        sink: Receives the history, one line for each operation. None writes it nowhere.
+        guests: The live workers that take part.
+        chroot: The path of the run's root znode.
+        choose: The random number generator, seeded from the options.
+        participants: The participants that have been started and not dismissed.
+        watched: The names of live workers that the run observes but did not invite.
+        servers: Injects faults into ZooKeeper's servers. None if the run has no control over them.
+        moments: The injection points at which operations report their progress.
+        calm: The protocols whose workload ran without any fault.
+        at_the_end: Registers a function to call when the run ends, also after an error.
+    """
 
     options: Options
     story: Story
     recorder: Recorder
     run: Run
-    client: KazooClient  # in the run's chroot, on no link: no fault of a participant harms it
+    client: KazooClient
     hosts: str
-    folder: Path  # for the participants' disks; gone with the run
-    sink: TextIO | None = None  # where the history goes, a line for each operation; None: nowhere
+    folder: Path
+    sink: TextIO | None = None
     guests: GuestPods = field(default_factory=lambda: GuestPods(None, ()))
 
     def __post_init__(self) -> None:
         Waiting.__init__(self)
         Records.__init__(self, self.recorder, self.sink)
-        # What is asked for is one thing, how long the servers let a session live another: acts wait for it.
+        # The servers may grant another timeout than was requested, and acts wait for the granted one.
         self.options = replace(self.options, session_timeout_s=zk.session_timeout_s(self.client))
         self.chroot = self.run.chroot
         self.choose = random.Random(self.options.seed)
-        self.participants: list[Participant] = []  # those that have been brought on stage
-        self.watched: list[str] = []  # live workers that host what is only watched: they weren't invited
-        self.servers = around().servers or Servers.from_environment(os.environ)  # if our starter owns them
-        self.moments = Moments()  # where operations say how far they have come
-        self.calm: set[str] = set()  # the protocols whose load no fault has struck
+        self.participants: list[Participant] = []
+        self.watched: list[str] = []
+        self.servers = around().servers or Servers.from_environment(os.environ)
+        self.moments = Moments()
+        self.calm: set[str] = set()
         self._closing: list[Callable[[], object]] = []
-        self.at_the_end = self._closing.append  # do this when the run ends, however it ends
+        self.at_the_end = self._closing.append
         self._given_up = False
 
     @property
     def pods(self) -> tuple[str, ...]:
-        """The names of the pods that take part; none where all participants live in this process."""
+        """The names of the pods that take part. Empty if all participants run in this process."""
         return self.guests.pods
 
     def introduce(self) -> None:
-        """The last lines of an opening: the guests, if there are any, and what repeats the run."""
+        """Print the last lines of the opening: the pods, if any, the session timeout and the seed."""
         if self.pods:
             self.story.say(f"live workers take part as guests of this run: {', '.join(self.pods)}")
         self.story.say(f"sessions of {self.options.session_timeout_s:g} s; seed {self.options.seed}")
 
     def names(self, prefix: str, count: int) -> list[str]:
-        """What the participants are called: the pods' names, or numbered ones in this process."""
+        """Return the names of the pods that take part or, without pods, ``count`` numbered names."""
         return list(self.pods) or [f"{prefix}-{number}" for number in range(1, count + 1)]
 
     def bring(
@@ -107,17 +134,22 @@ class Stage(Waiting, Records):
         part: Part | None = None,
         heard: Heard = lambda entry, at_ns: None,
     ) -> Participant:
-        """A new participant, started, and ended with the run; below ``root`` if it lives apart.
+        """Start a participant and return it. The participant is closed when the run ends.
 
-        If ``name`` is a pod's, it plays ``part`` there, and each entry of its log is ``heard``; else it runs
-        ``roles`` in this process.
+        Args:
+            name: The participant's name. If it is a pod's name and ``part`` is given, the participant runs
+                there.
+            roles: Creates the roles of a participant in this process from its ZooKeeper client.
+            root: A path below the run's chroot that isolates a participant in this process from the others.
+            part: The role that a pod performs.
+            heard: Called with each entry of a pod's log and its time in nanoseconds.
         """
         session_s, ack_s = self.options.session_timeout_s, self.options.ack_timeout_s
         body: Actor | GuestPod
         if part is not None and name in self.pods:
-            whole = part.model_copy(update={"session_timeout_s": session_s, "ack_timeout_s": ack_s})
+            timed_part = part.model_copy(update={"session_timeout_s": session_s, "ack_timeout_s": ack_s})
             pod_client = self.guests.pod_client(name)
-            body = GuestPod(pod_client, self.hosts, self.chroot, whole, heard, self.notify)
+            body = GuestPod(pod_client, self.hosts, self.chroot, timed_part, heard, self.notify)
         else:
             body = Actor(self.hosts, self.chroot + root, session_s, roles)
         participant = Participant(name, body, self.recorder, self.story.say)
@@ -128,20 +160,25 @@ class Stage(Waiting, Records):
 
     @property
     def present(self) -> list[Participant]:
-        """All participants except those that are gone with their pods."""
+        """The participants, except those whose pods are gone."""
         return [participant for participant in self.participants if participant.state != "gone"]
 
     def dismiss(self, participant: Participant) -> None:
-        """Its part is over: end it now, and let the nemesis leave it alone."""
+        """Close a participant now, and remove it from the targets of the nemesis."""
         self.participants.remove(participant)
         participant.close()
 
-    def _dismiss_all_but(self, these: Sequence[Participant]) -> None:
-        for participant in [one for one in self.participants if one not in these]:
+    def _dismiss_all_but(self, kept: Sequence[Participant]) -> None:
+        for participant in [other for other in self.participants if other not in kept]:
             self.dismiss(participant)
 
     def session(self, participant: Participant | None = None, chroot: str | None = None) -> Any:
-        """Another session, on ``participant``'s link or on none, by default in the run's chroot."""
+        """Open another ZooKeeper session and return its client. The session ends with the run.
+
+        Args:
+            participant: Connect through this participant's link. None connects directly.
+            chroot: The chroot of a direct connection. The default is the run's chroot.
+        """
         chroot, timeout_s = self.chroot if chroot is None else chroot, self.options.session_timeout_s
         if participant is not None:
             client = connected(participant.body.connect)
@@ -155,9 +192,15 @@ class Stage(Waiting, Records):
         self, what: str, at_most: int, every_s: tuple[float, float] = _FAULT_EVERY_S,
         moments: Sequence[str] = (),
     ) -> Iterator[None]:  # fmt: skip
-        """The act with the load: ``what`` completes its title, and the block does it.
+        """Begin the act with the workload, and inject faults while the block runs that workload.
 
-        If the options say so, faults hit ``at_most`` participants at once, some of them at these ``moments``.
+        No faults are injected with ``--faults none``.
+
+        Args:
+            what: Describes the operations in the act's title, for example "requests by 4 users".
+            at_most: The most participants that may have a fault at the same time.
+            every_s: The shortest and longest pause between two faults.
+            moments: The injection points at which faults are aimed.
         """
         options, self.turns = self.options, Turns(self.options.seed, time.monotonic())
         self.story.act(f"{options.operations} {what}; faults: {options.faults}")
@@ -173,23 +216,37 @@ class Stage(Waiting, Records):
             self.calm.add(self.protocol)
 
     def _harms(self) -> str:
-        """The faults of the load so far."""
+        """Return a summary of the faults that were injected since the workload began."""
         since_ns = self.turns.began_s * 1e9
         done = Counter(fault.op for fault in harms(self.history()) if fault.at_ns >= since_ns)
         return ", ".join(f"{n} x {op}" for op, n in sorted(done.items())) or _NONE
 
     def crowd(self, one: Callable[[int], None], think_s: tuple[float, float] = THINK_S) -> None:
-        """The load's operations by its clients, in this process; ``one``: client i's next operation."""
+        """Run the workload in this process, with the numbers of clients and operations from the options.
+
+        Args:
+            one: Performs one operation for the client with the given number, counted from 1.
+            think_s: The shortest and longest pause between two operations of a client.
+        """
         crowd(self.options.clients, self.options.operations, one, self.choose, think_s)
 
     def perform(self, act: Callable[[Group], None], group: Group) -> None:
-        """Play one act; if ZooKeeper's absence has spoilt it, once more; without a pod, perhaps never.
+        """Run one act, and try again if it is disturbed, for example by a ZooKeeper outage.
 
-        Whom the act has brought leaves with it: one that it has left crashed would use up a load's faults.
+        An act gets three attempts. It is skipped if it fails repeatedly while a pod is missing.
+        Participants that the act started are dismissed afterwards, because one that stayed crashed would
+        count against the fault limit of a later workload.
+
+        Args:
+            act: The function that performs the act.
+            group: The argument for ``act``, as the demo's opening returned it.
+
+        Raises:
+            CannotGoOn: Too few pods are left.
         """
         before = list(self.participants)
         self.story.act_function = getattr(act, "__name__", "")
-        for take in range(1, _TAKES + 1):
+        for attempt in range(1, _TAKES + 1):
             self._require_enough()
             try:
                 act(group)
@@ -197,24 +254,28 @@ class Stage(Waiting, Records):
                 return
             except NOT_A_RESULT as error:
                 log.info("an act was spoilt", exc_info=True)
-                if take == _TAKES and not self.missing:
+                if attempt == _TAKES and not self.missing:
                     raise
                 zk.wait_connected(self.client, zk.Deadline(LOST_AFTER_S))
                 self._require_enough()
                 self._dismiss_all_but(before)
                 self.heal()
-                if take > 1 and self.missing:
+                if attempt > 1 and self.missing:
                     self.story.say(f"(without {self.missing} this act can't be played: it is left out)")
                     return
                 self.story.say(f"(disturbed: {first_line(error)}; the act is played again)")
 
     @property
     def missing(self) -> str:
-        """The names of the participants that are gone with their pods, for a sentence."""
-        return ", ".join(one.name for one in self.participants if one.state == "gone")
+        """The names of the participants whose pods are gone, separated by commas."""
+        return ", ".join(member.name for member in self.participants if member.state == "gone")
 
     def enough(self) -> bool:
-        """Whether enough pods are left. Where they aren't, one may be on its way back: waits for it, once."""
+        """Return whether enough pods are left to continue.
+
+        If there are too few, wait up to ``RETURN_S`` for pods to return. Once such a wait has timed out,
+        later calls do not wait.
+        """
         least = self.guests.least
         if len(self.present) >= least or not self.missing:
             return True
@@ -229,12 +290,15 @@ class Stage(Waiting, Records):
             )
 
     def heal(self) -> None:
-        """Undo every fault to a participant."""
+        """Undo all faults of the participants that are present."""
         for participant in self.present:
             participant.heal()
 
     def close(self) -> None:
-        """End all sessions and participants at once: without ZooKeeper's answer each takes a few seconds."""
+        """Close all sessions and participants.
+
+        They are closed concurrently, because each takes a few seconds if ZooKeeper does not respond.
+        """
         pool = eventlet.GreenPool()
         while self._closing:
             pool.spawn_n(self._closing.pop())
@@ -242,4 +306,5 @@ class Stage(Waiting, Records):
 
 
 def first_line(error: BaseException) -> str:
+    """Return the first line of an error's message, or the name of its type if it has no message."""
     return (str(error) or type(error).__name__).splitlines()[0]

@@ -1,6 +1,6 @@
-"""What the class sees: acts of a few lines, and at the end one verdict, with an exit status.
+"""This module prints a demo's console output: acts of a few lines each, and then one verdict.
 
-Nothing else of ``app`` prints.
+It also maps the verdict to an exit status.
 """
 
 import contextlib
@@ -30,9 +30,9 @@ from app.errors import BadSettingError
 from app.place import command, is_clone, python
 from app.system import forget_typed_ahead
 
-# A projector's terminal; an act stays under twenty lines of this.
+# The width of a terminal on a projector. An act should take fewer than twenty lines at this width.
 WIDTH, _NARROWEST = 80, 20
-_GLUE = "\0"  # stands for a space at which no line breaks
+_GLUE = "\0"  # a placeholder for a non-breaking space
 _STYLE = {"held": "bold green", "violated": "bold red", "in doubt": "bold yellow"}
 
 
@@ -41,24 +41,32 @@ _STATUS = {"held": HELD, "violated": VIOLATED, "in doubt": IN_DOUBT}
 
 
 class Interrupted(Exception):
-    """Ctrl-C or SIGTERM."""
+    """The run received Ctrl-C or SIGTERM."""
 
 
 class Story:
-    """A run as a text: on a terminal, plainly into a pipe, or not at all (``--json``)."""
+    """The console output of a run: styled on a terminal, plain in a pipe, or silent for ``--json``.
+
+    Args:
+        out: The stream to print to. It is standard error if standard output carries the history.
+        silent: Print nothing. :func:`conclude` still prints its JSON object.
+        color: Whether to use colours.
+        step: Ask before each act what will happen and wait for Enter. After the act, wait again and
+            explain the answer.
+        simulated: Whether the run is simulated. It then has no znodes that the user could inspect.
+    """
 
     def __init__(
         self, out: TextIO, *, silent: bool, color: bool, step: bool, simulated: bool = False
     ) -> None:
-        self._out = out  # standard error if standard output carries the history
-        self._silent = silent  # the one JSON object comes nevertheless
-        # Ask before each act what will happen, and wait for Enter; again after it, and then say why.
+        self._out = out
+        self._silent = silent
         self._step = step and not silent
-        self._simulated = simulated  # there is nothing to ``look`` at
+        self._simulated = simulated
         self._look: str | None = None
         self._why: list[str] = []
         self._width = WIDTH
-        if out.isatty() and (columns := os.get_terminal_size(out.fileno()).columns):  # 0: it doesn't know
+        if out.isatty() and (columns := os.get_terminal_size(out.fileno()).columns):  # 0 means unknown
             self._width = min(WIDTH, max(columns, _NARROWEST))
         self._console = Console(
             file=out, width=self._width, highlight=False, no_color=not color, force_terminal=color
@@ -67,53 +75,64 @@ class Story:
         self.act_function = ""  # the name of the function that performs the current act
 
     def begin(self) -> None:
-        """The first line, where one is needed."""
+        """Print the opening notice if the run is simulated."""
         if self._simulated:
             self._fitted("simulated: no servers, one process, virtual time")
 
     def act(self, title: str, scene: str | None = None) -> None:
-        """Begin an act; ends the one before. ``scene``: the question, for who steps through."""
+        """End the previous act and print the heading of a new one.
+
+        Args:
+            title: The heading, without the act's number.
+            scene: The name of the question in ``questions.toml`` that is asked with ``--step``.
+
+        Raises:
+            BadSettingError: The question is to be asked but does not exist.
+        """
         self.pause()
         self._acts += 1
         self._print("")
         self._fitted(f"Act {self._acts}: {title}", "bold")
         if scene is not None and self._step:
-            if (asked := question_for(scene, title, self.act_function)) is None:
+            if (question := question_for(scene, title, self.act_function)) is None:
                 raise BadSettingError(f"questions.toml has no [{scene}]")
-            self.say(f"Predict: {asked['ask']}", "bold cyan")
-            for letter, (answer, *_) in zip(LETTERS, asked["answers"], strict=False):
+            self.say(f"Predict: {question['ask']}", "bold cyan")
+            for letter, (answer, *_) in zip(LETTERS, question["answers"], strict=False):
                 self.say(f"  {letter}  {answer}", "cyan")
             self._wait()
-            self._why = reasons(asked)
+            self._why = reasons(question)
 
     def say(self, line: str, style: str = "") -> None:
-        """One statement, wrapped to the width."""
+        """Print one statement, indented and wrapped. ``style`` is a Rich style such as "bold red"."""
         for part in self._wrapped(f"  {line}", "    "):
             self._print(part, style)
 
     def _wrapped(self, line: str, indent: str = "") -> list[str]:
-        """Between words: what is longer than the width stays whole."""
+        """Wrap a line between words. A word that is longer than the width is not broken."""
         return textwrap.wrap(
             line, self._width - 1, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
         )
 
     def _fitted(self, line: str, style: str = "") -> None:
-        """One line; only a narrow terminal gets it in several."""
+        """Print a line, and wrap it only if the terminal is narrower than ``WIDTH``."""
         for part in self._wrapped(line, "  ") if self._width < WIDTH else [line]:
             self._print(part.replace(_GLUE, " "), style)
 
     def verdict_of(self, verdict: Verdict) -> None:
-        """What the checker says about one act; the evidence, if there is some, on lines of its own."""
+        """Print the checker's verdict on one act, with any evidence on separate lines."""
         headline, evidence = in_two(verdict)
         self.say(f"checker: {verdict.outcome}: {headline}", _STYLE[verdict.outcome])
         if evidence:
             self.say(f"  {evidence}")
 
     def table(self, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
-        """Columns, aligned. Without rules: they would take the lines that an act's question needs."""
+        """Print a table with aligned columns.
+
+        The table has no borders, because they would use lines that the act's question needs.
+        """
         widths = [max(len(line[column]) for line in [header, *rows]) for column in range(len(header))]
         if self._width < min(WIDTH, 2 + sum(2 + width for width in widths)) and not self._silent:
-            # Too wide for a narrow terminal: its cells wrap, each in its own column.
+            # The table is too wide for the terminal, so wrap each cell within its column.
             table = Table(*(Column(Text(name), overflow="fold") for name in header), box=None, pad_edge=False)
             for row in rows:
                 table.add_row(*map(Text, row))
@@ -125,9 +144,12 @@ class Story:
 
     @contextlib.contextmanager
     def moving_table(self, header: Sequence[str]) -> Iterator[Callable[[Sequence[Sequence[str]], str], None]]:
-        """A table that is drawn again and again in its place, with a line below; what is said stands above.
+        """Show a table that is redrawn in place. Other output appears above it.
 
-        Yields the function that draws it. Into a pipe it is printed once, at the end.
+        If the output is not a terminal, only the last state of the table is printed, when the block ends.
+
+        Yields:
+            A function that draws the given rows and a status line below them.
         """
         if self._silent or not self._console.is_terminal:
             last: deque[Sequence[Sequence[str]]] = deque(maxlen=1)
@@ -149,7 +171,11 @@ class Story:
 
     @contextlib.contextmanager
     def passing(self) -> Iterator[Callable[[str], None]]:
-        """On a terminal, a line that says how far it is, and goes at the end. Yields what draws it."""
+        """Show a progress line that disappears when the block ends, if the output is a terminal.
+
+        Yields:
+            A function that replaces the line's text.
+        """
         if self._silent or not self._console.is_terminal:
             yield lambda line: None
             return
@@ -157,11 +183,14 @@ class Story:
             yield lambda line: live.update(Text(f"  {line}", "dim"), refresh=True)
 
     def look_with(self, path: str) -> None:
-        """The znode that shows this act; how to look at it is printed with ``--step``."""
+        """Name the znode that illustrates this act. ``--step`` prints a command that inspects it."""
         self._look = path
 
     def pause(self) -> None:
-        """With ``--step``, wait for Enter; the green threads go on meanwhile."""
+        """With ``--step``, wait for Enter and then explain the answer to the act's question.
+
+        Other green threads keep running during the wait.
+        """
         look, self._look = self._look, None
         if not self._step or self._acts == 0:
             return
@@ -175,25 +204,31 @@ class Story:
     def _wait(self) -> None:
         forget_typed_ahead()
         self._print("  [Enter]", end="")
-        # A terminal or a pipe can be waited for; a file or /dev/null is always ready: no hub takes it.
+        # The event loop can wait for a terminal or a pipe. It rejects files and /dev/null, which are always
+        # ready.
         with contextlib.suppress(OSError, ValueError):
             kind = os.fstat(sys.stdin.fileno()).st_mode
             if sys.stdin.isatty() or stat.S_ISFIFO(kind) or stat.S_ISSOCK(kind):
                 hubs.trampoline(sys.stdin.fileno(), read=True)
-            eventlet.sleep(0)  # in virtual time a second wait in a row would let some pass
-        with contextlib.suppress(OSError, ValueError):  # letter by letter: the next line is the next wait's
+            eventlet.sleep(0)  # otherwise a second wait in a row would advance virtual time
+        with contextlib.suppress(OSError, ValueError):  # read single bytes, to leave the next line unread
             while os.read(sys.stdin.fileno(), 1) not in (b"\n", b""):
                 pass
         if not sys.stdin.isatty():
-            self._print("")  # no user's Enter has ended the line on screen
+            self._print("")  # no echo of Enter has ended the line
 
     def note(self, line: str, style: str = "") -> None:
-        """A line before the verdict: about the notes' version, or the run's page."""
+        """Print a blank line and a remark that precedes the verdict, such as the timeline's path."""
         self._print("")
         self._fitted(line, style)
 
     def verdict(self, verdict: Verdict, notes: Verdict | None = None) -> None:
-        """The last lines. Each is one for a program; who reads on a terminal gets whole words."""
+        """Print the result lines. They are wrapped only on a terminal, so that programs can parse them.
+
+        Args:
+            verdict: The run's verdict, for the ``VERDICT`` line.
+            notes: The verdict on the naive version, for the ``NOTES`` line. None omits that line.
+        """
         where = "; simulated" if self._simulated else ""
         lines = [(f"VERDICT {verdict.outcome}: {verdict.sentence}{where}", _STYLE[verdict.outcome])]
         if notes is not None:
@@ -219,7 +254,10 @@ class Story:
 
 @contextlib.contextmanager
 def heard_or_not(out: TextIO) -> Iterator[None]:
-    """`head` may have what it wants: the run goes on, for its status and its files."""
+    """Discard further output if the reader of ``out`` has closed the pipe, as ``head`` does.
+
+    The run continues, because its exit status and its files are still needed.
+    """
     try:
         yield
     except BrokenPipeError:
@@ -227,12 +265,15 @@ def heard_or_not(out: TextIO) -> Iterator[None]:
 
 
 def whole(words: str) -> str:
-    """For a note: a command or a path, which is copied, and so stays on one line."""
+    """Return a command or path with non-breaking spaces, so that it stays on one line in a note."""
     return words.replace(" ", _GLUE)
 
 
 def in_two(verdict: Verdict) -> tuple[str, str]:
-    """What is wrong, and the evidence that the checker puts in brackets behind it; "" if there is none."""
+    """Split a verdict's sentence into its headline and the evidence in parentheses at its end.
+
+    The evidence is "" if there is none.
+    """
     if verdict.outcome != "violated" or not verdict.sentence.endswith(")"):
         return verdict.sentence, ""
     headline, _, evidence = verdict.sentence[:-1].partition(" (")
@@ -240,7 +281,7 @@ def in_two(verdict: Verdict) -> tuple[str, str]:
 
 
 def look_at(path: str, environ: Mapping[str, str]) -> str:
-    """A command that shows this znode, to be pasted where this process was started from."""
+    """Return a command that shows a znode, for the shell from which this process was started."""
     if "KUBERNETES_SERVICE_HOST" in environ:
         return f"kubectl exec {environ.get('POD_NAME', '<pod>')} -- python3 -m app.look {path}"
     look = f"{python()} -m app.look {path}" if is_clone() else command("look", path)
@@ -253,17 +294,27 @@ def look_at(path: str, environ: Mapping[str, str]) -> str:
 def conclude(
     story: Story,
     options: Options,
-    demo: tuple[str, str],  # its name, and what it guarantees
-    verdicts: tuple[Verdict, Verdict | None],  # on the protocol that it is about, and on the notes' beside it
+    demo: tuple[str, str],
+    verdicts: tuple[Verdict, Verdict | None],
     judged: History,
     participants: Sequence[str],
-    **more: object,  # of the JSON object
+    **more: object,
 ) -> int:
-    """Print the verdict, as the last line or as one JSON object; returns the exit status."""
+    """Print the verdict, as the last line or as one JSON object, and return the exit status.
+
+    Args:
+        story: The run's console output.
+        options: The run's options. ``options.json`` selects the format.
+        demo: The demo's name and the property that it guarantees.
+        verdicts: The run's verdict, and the verdict on the naive version if that ran for comparison.
+        judged: The history that was checked.
+        participants: The participants' names.
+        **more: Additional fields for the JSON object.
+    """
     verdict, notes = verdicts
     if options.json:
         witness = [json.loads(operation.to_json()) for operation in verdict.witness]
-        plain = {
+        report = {
             "demo": demo[0],
             "protocol": options.protocol,
             "verdict": verdict.outcome,
@@ -277,7 +328,7 @@ def conclude(
             "notes_verdict": notes.outcome if notes else None,
         }
         with heard_or_not(sys.stdout):
-            print(json.dumps(plain | more), flush=True)
+            print(json.dumps(report | more), flush=True)
     else:
         story.verdict(verdict, notes)
     return _STATUS[verdict.outcome]

@@ -1,4 +1,4 @@
-"""How the acts wait, and how they measure time."""
+"""This module provides the helpers with which acts wait for conditions and measure time."""
 
 import time
 from collections.abc import Callable
@@ -13,9 +13,10 @@ from app.concurrency import run_all
 from app.errors import InDoubt, Unreachable
 from app.zookeeper import client as zk
 
-# The state of a link or a session comes with no notification: we look at it this often, in seconds.
+# Links and sessions change their state without a notification, so conditions are polled this often.
 _GLANCE_S = 0.05
-# For what has to come: a busy machine may stand still for ten seconds, and nobody waits longer than it does.
+# The timeout for events that must happen. It is generous because a busy machine can stall for ten seconds. A
+# wait ends as soon as its event happens.
 PATIENCE_S = 30.0
 
 Result = TypeVar("Result")
@@ -23,60 +24,80 @@ Result = TypeVar("Result")
 
 @dataclass(frozen=True, slots=True)
 class Stopwatch:
-    """Runs from the moment when it is made; what it says is for the screen."""
+    """A stopwatch that starts when it is created and formats times for the console.
+
+    Attributes:
+        began: The start, in seconds on the monotonic clock.
+    """
 
     began: float = field(default_factory=lambda: time.monotonic())
 
     def seconds(self) -> str:
+        """Return the elapsed time as text, such as "1.5 s"."""
         return f"{time.monotonic() - self.began:.1f} s"
 
     def ms(self, until: float | None = None) -> str:
-        """Milliseconds until now, or until that moment of the monotonic clock."""
+        """Return the milliseconds from the start to ``until`` (monotonic clock; default now) as text."""
         return f"{((time.monotonic() if until is None else until) - self.began) * 1000:.1f} ms"
 
 
 def connected(connect: Callable[[], Result]) -> Result:
-    """What ``connect`` returns; tried again while ZooKeeper doesn't answer. Raises Unreachable in the end."""
-    patience = zk.Deadline(PATIENCE_S)
+    """Call ``connect`` and return its result, retrying while ZooKeeper is unreachable.
+
+    Raises:
+        Unreachable: ZooKeeper was still unreachable after ``PATIENCE_S`` seconds.
+    """
+    deadline = zk.Deadline(PATIENCE_S)
     while True:
         try:
             return connect()
         except Unreachable:
-            if patience.passed:
+            if deadline.passed:
                 raise
-            eventlet.sleep(_GLANCE_S)  # a name that nobody knows is refused at once
+            eventlet.sleep(_GLANCE_S)  # an unknown host name fails at once, so avoid a busy loop
 
 
 class Waiting:
-    """Waiting with a deadline, in green threads."""
+    """Lets green threads wait for conditions, with a timeout.
 
-    run_all = staticmethod(run_all)  # actions at the same time
-    rest = staticmethod(eventlet.sleep)  # every other green thread goes on meanwhile
+    Attributes:
+        run_all: Runs actions concurrently.
+        rest: Sleeps while the other green threads keep running.
+        timed: Starts a :class:`Stopwatch`.
+    """
+
+    run_all = staticmethod(run_all)
+    rest = staticmethod(eventlet.sleep)
     timed = Stopwatch
 
     def __init__(self) -> None:
         self._happened = event.Event()
 
     def notify(self, *_: object) -> None:
-        """Something has happened: every condition that is waited for is looked at again."""
+        """Wake all waiting threads, so that they check their conditions again."""
         happened, self._happened = self._happened, event.Event()
         happened.send()
 
     def until(self, condition: Callable[[], bool], timeout_s: float = PATIENCE_S) -> bool:
-        """Wait until ``condition`` holds, looking again after each :meth:`notify`; says whether it does.
+        """Wait until ``condition`` is true or the timeout passes, and return whether it became true.
 
-        A look without a reply from ZooKeeper shows nothing, and is taken again.
+        The condition is checked periodically and after each :meth:`notify`. A check that gets no reply
+        from ZooKeeper is repeated.
         """
         deadline = zk.Deadline(timeout_s)
         while True:
             with suppress(*zk.NO_REPLY):
-                if condition():  # of this look: another might see something else
+                if condition():  # return this result, because a second check might differ
                     return True
             if deadline.passed:
                 return False
             self._happened.wait(timeout=min(deadline.left_s, _GLANCE_S))
 
     def require(self, condition: Callable[[], bool], what: str, timeout_s: float = PATIENCE_S) -> None:
-        """Wait until ``condition`` holds. Raises InDoubt if it doesn't come to."""
+        """Wait until ``condition`` is true. ``what`` describes the condition in the error message.
+
+        Raises:
+            InDoubt: The timeout passed first.
+        """
         if not self.until(condition, timeout_s):
             raise InDoubt(f"gave up after {timeout_s:g} s waiting until {what}")
