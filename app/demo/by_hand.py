@@ -1,8 +1,10 @@
-"""The notes' functions, called by hand: from a prompt, a script or a watch, on a ZooKeeper that may be empty.
+"""This module lets users call the lecture notes' functions from a prompt, a script or a watch callback.
 
-Between two calls nothing of ours runs there, so a session would expire. Therefore each call opens what it
-needs, and ends it: a session, and where nobody takes part yet, the participants. What they stored stays.
-Calls that bring their own participants take turns, by a lock in ZooKeeper, because the participants of one
+ZooKeeper may be empty at the time of a call. None of this project's code runs between two calls, so a
+session would expire. Each call therefore opens its own session, starts participants if there are none, and
+closes both when it returns. The stored data remains.
+
+Calls that start their own participants take turns, by a lock in ZooKeeper, because the participants of one
 call would disappear in the middle of another.
 """
 
@@ -103,9 +105,9 @@ def register(object_id: str, client: Any, quorum: Quorum) -> Iterator[Register]:
                 _host_replicas(stack.enter_context(session(lenders[0])), quorum.n)
             else:
                 options = {}
-        elif (own := stack.enter_context(session(client))) is not client:
-            _host_replicas(own, quorum.n)
-            clients = [own] * quorum.n
+        elif (own_client := stack.enter_context(session(client))) is not client:
+            _host_replicas(own_client, quorum.n)
+            clients = [own_client] * quorum.n
         yield stack.enter_context(closing(Register(Replicas(object_id, clients), quorum, **options)))
 
 
@@ -127,9 +129,16 @@ def _host_replicas(client: KazooClient, count: int) -> None:
 
 @contextmanager
 def primary(client: Any) -> Iterator[Primary | RemotePrimary]:
-    """``client``, if it is a primary. Else one for this call, with a backup; each has its :func:`disk`.
+    """Yield ``client`` if it is a primary. Otherwise, start a primary and a backup for this call.
 
-    Raises Refused where others stand for election: their master takes uploads, and no calls from here.
+    Each of the two has its own :func:`disk`.
+
+    Args:
+        client: A primary, or anything that :func:`session` accepts.
+
+    Raises:
+        Refused: Other processes take part in the election. Their master accepts uploads, but no calls from
+            here. Also raised if the lock or the pair is not ready in time.
     """
     if isinstance(client, Primary | RemotePrimary):
         yield client
@@ -140,13 +149,15 @@ def primary(client: Any) -> Iterator[Primary | RemotePrimary]:
         if sessions[0] is not client:
             acquire_for_session(sessions[0], "primary", _TURN_S)
         sessions.append(stack.enter_context(session(client)))
-        if others := _names(sessions[0], paths.ELECTION):
-            leads = others[0].partition("~")[0]
-            raise Refused(f"{leads} is at work here: upload to its page, or name another ZooKeeper")
-        first, second = (Member(own, f"node-{i}", disk(f"node-{i}")) for i, own in enumerate(sessions, 1))
+        if candidates := _names(sessions[0], paths.ELECTION):
+            master_name = candidates[0].partition("~")[0]
+            raise Refused(f"{master_name} is at work here: upload to its page, or name another ZooKeeper")
+        first, second = (
+            Member(own_client, f"node-{i}", disk(f"node-{i}")) for i, own_client in enumerate(sessions, 1)
+        )
 
         def is_ready() -> bool:
-            """With a backup, when there can be one."""
+            """Return whether there is a primary and, once the second member has started, a backup."""
             return first.primary is not None and (member is first or first.primary.epoch.backup is not None)
 
         for member in (first, second):
@@ -160,23 +171,28 @@ def primary(client: Any) -> Iterator[Primary | RemotePrimary]:
 
 @contextmanager
 def backup(client: Any) -> Iterator[Backup | None]:
-    """``client``, if it is a backup. Else one for this call; None where a pair is at work: it has its own."""
+    """Yield ``client`` if it is a backup. Otherwise, create a backup for this call.
+
+    Yield None if the election has candidates, because a running pair has its own backup.
+    """
     if isinstance(client, Backup):
         yield client
         return
-    with _disks_at_once(), session(client) as own:
-        if _names(own, paths.ELECTION):
+    with _disks_at_once(), session(client) as own_client:
+        if _names(own_client, paths.ELECTION):
             yield None
             return
-        found = zk.get(own, paths.EPOCH, zk.Deadline(zk.STEP_S))
+        found = zk.get(own_client, paths.EPOCH, zk.Deadline(zk.STEP_S))
         assert found is not None  # session() has made it
-        one = Backup(own, disk("backup"), Epoch.from_znode(found[0], found[1].version), "backup")
-        yield one
-        one.wait()
+        new_backup = Backup(
+            own_client, disk("backup"), Epoch.from_znode(found[0], found[1].version), "backup"
+        )
+        yield new_backup
+        new_backup.wait()
 
 
 def disk(name: str) -> Disk:
-    """A participant's own disk, for all calls by hand: a folder of this user's that no call removes."""
+    """Return the disk of the named participant: a folder of the current user that persists across calls."""
     user = os.getuid() if IS_POSIX else "own"  # Windows has a folder for each user
     folder = Path(tempfile.gettempdir()) / f"k8s-zk-by-hand-{user}"
     folder.mkdir(mode=0o700, exist_ok=True)
@@ -185,8 +201,11 @@ def disk(name: str) -> Disk:
 
 @contextmanager
 def _disks_at_once() -> Iterator[None]:
-    """Let ``tpool`` write in the thread that asks: its answers reach one thread alone, maybe not this."""
-    here = tpool.threading.current_thread()  # as tpool knows it: its module is a copy
+    """Make ``tpool`` run disk operations in the calling thread.
+
+    ``tpool`` delivers its results to only one thread, which may not be this one.
+    """
+    here = tpool.threading.current_thread()  # tpool has its own copy of the threading module
     tpool._threads.append(here)  # noqa: SLF001 (its own way to tell who needs no thread)
     try:
         yield
@@ -206,5 +225,5 @@ def _leave_inherited_hub() -> None:
 
 
 def _names(client: Any, root: str) -> list[str]:
-    client.sync_async(root)  # what the caller has seen must be seen here, too: servers lag behind each other
+    client.sync_async(root)  # servers can lag, and this session must see what the caller has seen
     return list(zk.wait(client.get_children_async(root), zk.Deadline(zk.STEP_S)))

@@ -1,4 +1,7 @@
-"""A process of ours that ends with us: its input is our pipe, which closes however we end."""
+"""This module starts child processes that exit when their parent does.
+
+A child's standard input is a pipe from the parent. The pipe closes however the parent exits.
+"""
 
 import os
 import sys
@@ -14,10 +17,19 @@ _TOP = Path(__file__).resolve().parents[2]  # where app is found
 
 
 class Child:
-    """``python -m MODULE WORDS``, from now until :meth:`close`; ``output``: a file, or else a pipe."""
+    """A process that runs ``python -m MODULE WORDS`` from its creation until :meth:`close`.
+
+    Args:
+        module: The module to run.
+        *words: Its command-line arguments.
+        output: The file for its standard output. The default is a pipe.
+
+    Attributes:
+        output: The reading end of that pipe, or None if a file was given.
+    """
 
     def __init__(self, module: str, *words: str, output: Any = subprocess.PIPE) -> None:
-        # A session of its own: Ctrl-C is for us, who end it through its input.
+        # A separate session keeps Ctrl-C from reaching the child. The parent stops it by closing its input.
         self._process: Any = subprocess.Popen(
             [sys.executable, "-m", module, *words],
             stdin=subprocess.PIPE, stdout=output, start_new_session=True, cwd=_TOP,
@@ -25,22 +37,26 @@ class Child:
         self.output = self._process.stdout
 
     def tell(self, line: str) -> None:
-        """Raises BrokenPipeError if it has ended."""
+        """Send a line to the child's standard input.
+
+        Raises:
+            BrokenPipeError: The child has exited.
+        """
         self._process.stdin.write(f"{line}\n".encode())
         self._process.stdin.flush()
 
     def enough(self) -> None:
-        """Close its input, and return."""
+        """Close the child's input to ask it to exit, without waiting for that."""
         self._process.stdin.close()
 
     def ended_well(self, within_s: float) -> bool:
-        """Wait for its end, so long at most."""
+        """Wait up to ``within_s`` seconds, and return whether the child has exited with status 0."""
         with eventlet.Timeout(max(within_s, 0.01), False):
             return bool(self._process.wait() == 0)
         return False
 
     def close(self, within_s: float = 5.0) -> None:
-        """It ends when its input is closed; if not, it is killed."""
+        """Close the child's input, and kill the child if it has not exited after ``within_s`` seconds."""
         self.enough()
         self.ended_well(within_s)
         if self._process.poll() is None:
@@ -49,18 +65,24 @@ class Child:
 
 
 def heard() -> Iterator[str]:
-    """In the child: what it is told, line by line, until the pipe closes; other green threads go on."""
-    waiting = b""
+    """Yield the lines from the parent until the pipe closes. Call this in the child.
+
+    Other green threads keep running while this waits.
+    """
+    unfinished = b""
     while True:
         hubs.trampoline(sys.stdin.fileno(), read=True)
-        if not (read := os.read(sys.stdin.fileno(), 1000)):
+        if not (chunk := os.read(sys.stdin.fileno(), 1000)):
             return
-        *lines, waiting = (waiting + read).split(b"\n")
+        *lines, unfinished = (unfinished + chunk).split(b"\n")
         yield from (line.decode() for line in lines)
 
 
 def listen(told: Callable[[str], object]) -> None:
-    """In the child: pass on each line, and end the process at once when the pipe closes."""
+    """Call ``told`` with each line from the parent, and exit when the pipe closes. Call this in the child.
+
+    The function returns at once and reads in a green thread.
+    """
 
     def go_on() -> None:
         for line in heard():

@@ -1,8 +1,9 @@
-"""The links of one process of clients to the replicas, which break in the middle of a write.
+"""This module gives a client process its own links to the replicas, and breaks them during writes.
 
-A host that is cut off is cut off from all clients: a write waits, or does without it, and in either case
-nobody sees it half done. A client that is cut off leaves its write behind at one or two replicas, and all
-others see it. So a process of clients has a link of its own to each replica.
+A host that is cut off is cut off from all clients. A write then waits for that host or does without it,
+and no reader sees a partial write. But a client that is cut off leaves its write at one or two replicas,
+where all other clients can see it. To produce this case, each client process has its own link to each
+replica.
 """
 
 import random
@@ -19,12 +20,21 @@ from app.demo.nemesis import ORDERS_A_PLAN, SHORTEST_S, Moments, Turns, Who
 from app.zookeeper.surroundings import around
 
 _REST_S = (0.3, 1.5)
-# Longer than an operation's patience, so that some writes are left half done.
+# Longer than an operation's timeout, so that some writes are left incomplete.
 _LONGEST_S = 3.0
 
 
 class ClientLinks:
-    """Links to the replicas, from the hosts of each; ``name``: of those that use them."""
+    """The links from one client process to the replicas.
+
+    Args:
+        upstream: The connection string through which each replica is reached.
+        name: The name of the clients, under which faults are recorded.
+        recorder: Records the faults.
+
+    Attributes:
+        hosts: The connection string of each link, for the clients to use.
+    """
 
     def __init__(self, upstream: Sequence[str], name: str, recorder: Recorder) -> None:
         self._links = [around().link(hosts) for hosts in upstream]
@@ -34,7 +44,16 @@ class ClientLinks:
 
     @contextmanager
     def harmed(self, quorum: Quorum, choose: random.Random, moments: Moments, turns: Turns) -> Iterator[None]:
-        """Until the block ends: now and then most of them are cut or slow, if possible during a write."""
+        """Repeatedly cut or slow a majority of the links while the block runs. Then heal them.
+
+        Faults strike during a write if possible, and always spare at least one link.
+
+        Args:
+            quorum: Gives the number of replicas.
+            choose: Draws the faults.
+            moments: Reports the progress of the writes.
+            turns: Determines when faults of links are allowed.
+        """
         most = quorum.n - 1
         faults, lasting_s, least = (Fault.CUT, Fault.SLOW), (SHORTEST_S, _LONGEST_S), quorum.n // 2 + 1
         powers = Powers(faults, quorum.n, most, _REST_S, lasting_s, OF_A_QUORUM_WRITE, min(least, most))
@@ -52,7 +71,7 @@ class ClientLinks:
             victims = [self._links[number - 1] for number in order.victims]
             if order.fault is Fault.SLOW or order.moment is Moment.FIRST_ACK:
                 self._recorder.fault("slow link", self._name)
-                for link in victims:  # so that one acknowledges, and the others are on their way
+                for link in victims:  # one replica acknowledges while the other stores are in flight
                     link.slow(order.delay_s)
             moments.wait(order.moment)
             if order.fault is Fault.CUT:
@@ -69,23 +88,32 @@ class ClientLinks:
 
 
 class WriteProgress:
-    """Says how far a client's write has come."""
+    """Reports the injection points that a client's write passes, so that faults can strike there.
+
+    Args:
+        moments: Receives the reports.
+        answers: The number of responses that a write needs to choose its version.
+        victim: The number of the client's own link, if it has one.
+    """
 
     def __init__(self, moments: Moments, answers: int, victim: int | None = None) -> None:
         self._moments = moments
-        self._victim = victim  # the number of the client's own way, if it has one
-        self._answers = answers  # so many give a write its version
+        self._victim = victim
+        self._answers = answers
         self._to_come, self._acknowledged = 0, False
 
     def begins(self) -> None:
+        """Reset the progress. Call this before each write."""
         self._to_come, self._acknowledged = self._answers, False
 
     def on_answer(self, replica: int, held: Versioned) -> None:
+        """Count a replica's response, and report ``VERSION_KNOWN`` at the last one needed."""
         self._to_come -= 1
         if self._to_come == 0:
             self._moments.now(Moment.VERSION_KNOWN, self._victim)
 
     def on_ack(self, version: Version, replica: int) -> None:
+        """Report ``FIRST_ACK`` if this is the write's first acknowledgement."""
         if not self._acknowledged:
             self._acknowledged = True
             self._moments.now(Moment.FIRST_ACK, self._victim)

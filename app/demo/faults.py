@@ -1,11 +1,14 @@
-"""The faults that a nemesis knows, the moments that it aims at, and a plan of both, drawn from a seed.
+"""This module defines faults and injection points, and draws plans for a nemesis from a seed.
 
-Pure values, for the demos, the matrix, chaos and the simulation; each carries the orders out in its own way.
+It contains only values. The demos, the matrix, the chaos tests and the simulation each apply the faults in
+their own way.
 
-A plan leaves out some faults and some moments, by the toss of a coin: faults hide each other (where servers
-are always killed, no session is ever old), so many different plans find more than the same mixture of
-everything (swarm testing: Groce et al., ISSTA 2012). A fault lasts from a few milliseconds, less than one
-operation, to longer than a session; drawn by its logarithm, so that no order of magnitude is rare.
+A plan omits each kind of fault and each injection point with probability one half, because faults mask
+each other. For example, if servers are killed all the time, no session ever grows old. Many different
+plans therefore find more bugs than one mixture of everything (swarm testing: Groce et al., ISSTA 2012).
+
+A fault lasts from a few milliseconds, which is less than one operation, to longer than a session timeout.
+Durations are log-uniform, so that no order of magnitude is rare.
 """
 
 import math
@@ -20,18 +23,31 @@ T = TypeVar("T")
 
 
 class Fault(StrEnum):
-    """What befalls a victim: a participant, a client's way to one, or a server."""
+    """A kind of fault. Its victim is a participant, a client's link to a participant, or a server.
 
-    CUT = "cut"  # nothing passes; what was under way is held back, and arrives late
-    SLOW = "slow"  # every byte is delayed
-    CRASH = "crash"  # its memory is gone, its connections break, its disk is kept
-    PAUSE = "pause"  # it stands still, its connections stay open
-    PARTITION = "partition"  # a server is cut off from its peers, but not from its clients
-    KILL = "kill"  # a server's crash
-    OUTAGE = "outage"  # a crash, since the power fails: what its disk hasn't synced is gone or torn
-    LOSS = "lost"  # a crash, and its disk is lost with it: it comes back with an empty one
-    FULL = "full"  # nothing can be written to its disk
-    FAILING = "fails"  # its disk does, now and then: an fsync, or a byte of what is read
+    Attributes:
+        CUT: No traffic passes. Data in flight is held back and arrives late.
+        SLOW: All traffic is delayed.
+        CRASH: The victim loses its memory and its connections, but keeps its disk.
+        PAUSE: The victim is suspended, and its connections stay open.
+        PARTITION: A server is cut off from the other servers, but not from its clients.
+        KILL: A server crashes.
+        OUTAGE: A crash through power failure. Data that was not synced to disk is lost or torn.
+        LOSS: A crash after which the victim returns with an empty disk.
+        FULL: Nothing can be written to the victim's disk.
+        FAILING: The disk occasionally fails an fsync or corrupts a byte that is read.
+    """
+
+    CUT = "cut"
+    SLOW = "slow"
+    CRASH = "crash"
+    PAUSE = "pause"
+    PARTITION = "partition"
+    KILL = "kill"
+    OUTAGE = "outage"
+    LOSS = "lost"
+    FULL = "full"
+    FAILING = "fails"
 
 
 HEALED_BY: Mapping[Fault, str] = {
@@ -45,9 +61,9 @@ TO_DISKS = (Fault.OUTAGE, Fault.LOSS, Fault.FULL, Fault.FAILING)
 
 
 class Moment(StrEnum):
-    """Where an operation is half done, so that a fault leaves behind what only a good protocol survives.
+    """An injection point: a place where an operation is half done, so that a fault tests the protocol most.
 
-    Those of ours: to a nemesis a moment is any text.
+    These are the injection points of this project's protocols. A nemesis accepts any string as one.
     """
 
     VERSION_KNOWN = "between a quorum write's question and its first store"
@@ -62,7 +78,7 @@ class Moment(StrEnum):
 OF_A_QUORUM_WRITE = (Moment.VERSION_KNOWN, Moment.FIRST_ACK)
 OF_A_TRANSACTION = (Moment.PUBLISHED, Moment.COPIED, Moment.ACKNOWLEDGED, Moment.TAKE_OVER)
 
-# What the pair's ``on_step`` says when the moment begins.
+# The step that primary-backup replication reports to ``on_step`` at the start of each injection point.
 _BEGUN_BY = {
     "published": Moment.PUBLISHED,
     "backup has it on disk": Moment.COPIED,
@@ -70,45 +86,71 @@ _BEGUN_BY = {
     "settled": Moment.TAKE_OVER,
 }
 
-# A delay stays below a client's patience: a slow victim is late, and not as good as cut off.
+# Delays stay below a client's timeout, so that a slow victim is late but does not appear to be cut off.
 DELAY_S = (0.005, 0.3)
-# So many orders follow one plan before a long run draws another.
+# The number of faults after which a long run draws a new plan.
 _ORDERS_A_PLAN = 8
 
 
 def moment_of(step: str) -> Moment | None:
-    """The moment that begins with this step of a transaction, as ``on_step`` names it."""
+    """Return the injection point that begins with a step reported to ``on_step``, or None."""
     return next((moment for words, moment in _BEGUN_BY.items() if step.startswith(words)), None)
 
 
 @dataclass(frozen=True, slots=True)
 class Powers:
-    """What a nemesis may do at all."""
+    """The limits within which a nemesis may inject faults.
+
+    Attributes:
+        faults: The allowed kinds of fault.
+        victims: The number of possible victims. They are numbered from 1.
+        at_most: The most victims that may have a fault at the same time.
+        rest_s: The shortest and longest pause between two faults.
+        lasting_s: The shortest and longest duration of a fault.
+        moments: The injection points to aim at. If there are none, faults strike at any time.
+        at_least: The fewest victims of one fault, for cases in which fewer would have no effect.
+    """
 
     faults: Sequence[Fault]
-    victims: int  # they are numbered from 1
-    at_most: int  # so many of them may be harmed at once
-    rest_s: tuple[float, float]  # least and most between two orders
-    lasting_s: tuple[float, float]  # least and most that a fault lasts
-    moments: Sequence[str] = ()  # what it can aim at; without any it strikes at any time
-    at_least: int = 1  # fewer at once would not matter
+    victims: int
+    at_most: int
+    rest_s: tuple[float, float]
+    lasting_s: tuple[float, float]
+    moments: Sequence[str] = ()
+    at_least: int = 1
 
 
 @dataclass(frozen=True, slots=True)
 class FaultOrder:
-    """Rest ``after_s`` seconds, wait for the ``moment`` if there is one, then harm all ``victims``."""
+    """An instruction to inject one fault.
+
+    Attributes:
+        after_s: The pause before the fault.
+        moment: The injection point to wait for after the pause, if any.
+        fault: The kind of fault.
+        victims: The numbers of the victims.
+        for_s: The time until the victims are healed.
+        delay_s: The delay of the traffic, if the fault is ``SLOW``.
+    """
 
     after_s: float
     moment: str | None
     fault: Fault
     victims: tuple[int, ...]
-    for_s: float  # until they are healed
-    delay_s: float  # by which every byte is late, where the fault is ``SLOW``
+    for_s: float
+    delay_s: float
 
 
 @dataclass(frozen=True, slots=True)
 class NemesisPlan:
-    """What a nemesis uses of its powers, until it draws another plan."""
+    """The subset of its powers that a nemesis uses until it draws the next plan.
+
+    Attributes:
+        powers: The limits from which the plan was drawn.
+        faults: The kinds of fault in use.
+        moments: The injection points in use. None stands for any time.
+        at_most: The most victims of one fault.
+    """
 
     powers: Powers
     faults: tuple[Fault, ...]
@@ -117,7 +159,10 @@ class NemesisPlan:
 
     @classmethod
     def drawn(cls, powers: Powers, choose: random.Random) -> "NemesisPlan":
-        """Each kind and each moment by the toss of a coin, but one of each at least."""
+        """Draw a plan that keeps each fault and injection point with probability one half.
+
+        At least one of each is always kept.
+        """
         return cls(
             powers,
             _some(powers.faults, choose),
@@ -126,7 +171,7 @@ class NemesisPlan:
         )
 
     def orders(self, choose: random.Random) -> Iterator[FaultOrder]:
-        """Without an end. The victims take turns, so that each misses what another has."""
+        """Yield faults endlessly. The victims take turns, so that they miss different updates."""
         waiting: list[int] = []
         while True:
             count = choose.randint(self.powers.at_least, self.at_most)
@@ -145,27 +190,30 @@ class NemesisPlan:
 
 
 def orders(powers: Powers, choose: random.Random, a_plan: int = _ORDERS_A_PLAN) -> Iterator[FaultOrder]:
-    """One plan after another, of ``a_plan`` orders each; none without a victim to harm."""
+    """Yield faults endlessly, and draw a new plan after every ``a_plan`` of them.
+
+    Nothing is yielded if ``powers`` allows no victim.
+    """
     while powers.victims and powers.at_most:
         yield from islice(NemesisPlan.drawn(powers, choose).orders(choose), a_plan)
 
 
 def another(choose: random.Random) -> random.Random:
-    """A chance of its own, so that what one draws changes nothing for the other.
+    """Return a new random generator seeded from ``choose``, so that the two can be used independently.
 
-    By a whole number: of a fraction Python takes the hash, which is shorter where pointers are.
+    The seed is an integer, because Python would hash a float, and the hash depends on the size of a pointer.
     """
     return random.Random(int(choose.random() * 2**61))
 
 
 def log_uniform(between: tuple[float, float], choose: random.Random) -> float:
-    """A number whose logarithm is equally likely anywhere between those of the two."""
+    """Return a random number between two bounds whose logarithm is uniformly distributed."""
     least, most = between
     return math.exp(choose.uniform(math.log(least), math.log(most)))
 
 
-def _some(of: Sequence[T], choose: random.Random) -> tuple[T, ...]:
-    return tuple(one for one in of if choose.random() < 0.5) or (choose.choice(of),)
+def _some(items: Sequence[T], choose: random.Random) -> tuple[T, ...]:
+    return tuple(item for item in items if choose.random() < 0.5) or (choose.choice(items),)
 
 
 Plan = NemesisPlan  # both names are public

@@ -1,8 +1,10 @@
-"""``demo_easy_eventual.py --live KEY=VALUE``: the one thing that touches the live configuration.
+"""This module implements ``demo_easy_eventual.py --live KEY=VALUE``.
 
-It publishes as any publisher does, then watches what each live worker announces until all have applied the
-new value. What is measured is when a worker *announces* it: a moment later, on purpose, so that the
-announcements don't compete with the value on its way to the other copies.
+This is the only demo mode that changes the live configuration. It publishes a value like any other
+publisher, and then waits until every live worker has announced that it applied the value.
+
+The measured time is that of the announcement. Workers deliberately announce a little after they apply a
+value, so that announcements do not compete with the value on its way to the other replicas.
 """
 
 import sys
@@ -34,7 +36,19 @@ _SESSION_S = 10.0
 
 @dataclass
 class LivePublication:
-    """One publication to the live workers, and what came of it. ``demo``, ``program``: for messages."""
+    """Publishes one setting to the live workers, and reports how long each took to announce it.
+
+    Attributes:
+        demo: The demo's name, for the JSON output.
+        program: The program's name, for error messages.
+        key: The configuration key.
+        value: The key's new value.
+        options: The run's options.
+        settings: Supplies ZooKeeper's address.
+        story: The console output.
+        silent_s: Always 0. A lost connection need not be timed, because every step has its own deadline.
+        ending: True once only the clean-up is left.
+    """
 
     demo: str
     program: str
@@ -43,10 +57,11 @@ class LivePublication:
     options: Options
     settings: Settings
     story: Story
-    silent_s = 0.0  # every step has a deadline of its own
-    ending = False  # True: only cleaning up is left
+    silent_s = 0.0
+    ending = False
 
     def run(self) -> int:
+        """Publish the value, print the result, and return the exit status."""
         try:
             with zk.session(self.settings.zk_hosts, session_timeout_s=_SESSION_S) as client:
                 try:
@@ -87,14 +102,17 @@ class LivePublication:
         return self._conclude(self._judge(pods, lags_ms, published.mzxid), lags_ms, pods)
 
     def _await(self, client: KazooClient, pods: list[str], mzxid: int, began: float) -> dict[str, float]:
-        """Milliseconds from the call until each worker announced that it has applied the value, if it did."""
+        """Return the milliseconds from ``began`` to each worker's announcement of ``mzxid``.
+
+        Workers that do not announce it in time are omitted.
+        """
         lags_ms: dict[str, float] = {}
         waiting = Waiting()
 
         def all_have_it() -> bool:
             awaited = [pod for pod in pods if pod not in lags_ms]
-            places = [paths.node(pod) for pod in awaited]
-            found = zk.get_all(client, places, zk.Deadline(zk.STEP_S), waiting.notify)
+            node_paths = [paths.node(pod) for pod in awaited]
+            found = zk.get_all(client, node_paths, zk.Deadline(zk.STEP_S), waiting.notify)
             for pod, znode in zip(awaited, found, strict=True):
                 version = (told_by(znode[0]) or {}).get("config_version") if znode else None
                 if isinstance(version, int) and version >= mzxid:

@@ -1,8 +1,8 @@
-"""``demo_hard_quorum.py --watch``: a register on the live workers' own replicas, while a class deletes pods.
+"""This module implements ``demo_hard_quorum.py --watch``, which runs a register on the live workers.
 
-Replica i is served by the worker that holds the slot ``/hosts/<i>`` of the cluster at work. No worker is
-invited or notified, and a pod that replaces a deleted one takes its slot as well. The object itself lives in
-this run's root, and goes with it.
+The class can delete pods while the workload runs. Replica i is served by the worker that holds
+``/hosts/<i>`` in the running cluster. No worker is invited or notified, and a pod that replaces a deleted
+one takes over its replica. The object itself is stored in this run's root and is removed with it.
 """
 
 import logging
@@ -26,21 +26,21 @@ from app.zookeeper import client as zk, paths
 
 log = logging.getLogger(__name__)
 
-# A light load: at most some three operations a second of each client, until the watching ends.
+# A light workload: each client makes at most about three operations a second until the watching ends.
 _THINK_S = (0.3, 0.9)
 _OPERATIONS = 1_000_000
 _LAST_OPERATIONS_S = 60.0
-# The table is drawn again this often.
+# The interval at which the table is redrawn.
 _FRAME_S = 0.2
 _HEADER = ("replica", "hosted by", "online", "version", "value")
 
 
-# Each replica as it is now: its host (none: offline), and what it holds (none: lost).
+# The state of each replica: its host (None if it is offline) and its content (None if it is lost).
 _Shown: TypeAlias = Mapping[int, tuple[observed.Holder | None, Versioned | None]]
 
 
 class LiveReplicas:
-    """The live workers' replicas of one object, under load, as the screen shows them."""
+    """Runs a workload on one object that the live workers host, and displays its replicas."""
 
     def __init__(self, stage: Stage) -> None:
         self._stage = stage
@@ -49,7 +49,10 @@ class LiveReplicas:
         self._before: dict[int, observed.Holder | None] = {}
 
     def watch(self) -> None:
-        """Load and look until the options' time is over, or Ctrl-C; then all is in the stage's history."""
+        """Run the workload and update the table until ``--watch`` times out or Ctrl-C is pressed.
+
+        Afterwards, all operations are in the stage's history.
+        """
         story, options = self._stage.story, self._stage.options
         seconds = options.watch_s or math.inf
         self._create()
@@ -67,7 +70,7 @@ class LiveReplicas:
             self._stage.include(clients.history(_LAST_OPERATIONS_S))
 
     def _create(self) -> None:
-        """The object, if enough live workers would serve it. Raises BadSettingError."""
+        """Create the object. Raise BadSettingError if fewer than W replicas have a live host."""
         served = zk.names_below(self._client, paths.HOSTS, zk.Deadline(zk.STEP_S))
         if len(served) < self._quorum.w:
             raise BadSettingError(
@@ -93,19 +96,21 @@ class LiveReplicas:
                 else:
                     self._report(now)
                     done = clients.endings()
-                    said = f"{done['ok']} operations ok, {done['refused']} refused, {done['unknown']} unknown"
-                    draw(_rows(now), f"{said}; Ctrl-C: stop and check")
+                    summary = (
+                        f"{done['ok']} operations ok, {done['refused']} refused, {done['unknown']} unknown"
+                    )
+                    draw(_rows(now), f"{summary}; Ctrl-C: stop and check")
                 self._stage.rest(_FRAME_S)
 
     def _look(self) -> _Shown:
-        """Every replica as it is now, all asked at once. Raises one of zk.NO_REPLY."""
+        """Return the current host and content of every replica. Raise one of ``zk.NO_REPLY`` on silence."""
         deadline, n = zk.Deadline(zk.STEP_S), self._quorum.n
         hosts = observed.hosts(self._client, n, deadline)
         found = observed.znodes(self._client, OBJECT, n, deadline, root=self._stage.chroot)
         return dict(enumerate(zip(hosts, map(_held, found), strict=True), 1))
 
     def _report(self, now: _Shown) -> None:
-        """Write what has happened to the hosts since the last look on the screen and into the history."""
+        """Print and record the changes of hosts since the previous poll."""
         newest = max((held.version.counter for _, held in now.values() if held), default=0)
         story, record = self._stage.story, self._stage.recorder.fault
         for index, (host, held) in now.items():

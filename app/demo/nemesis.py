@@ -1,13 +1,14 @@
-"""The nemesis: random faults while a load runs, from the run's seed, and all undone at the end.
+"""This module provides the nemesis, which injects random faults during a workload and heals them afterwards.
 
-To participants: cuts, slow links, crashes. To servers, where the run's starter owns them (``python -m lab``):
-pauses, partitions, kills. At most as many at once as the protocol survives: a verdict on a system
-that only refuses says nothing. Which, when and for how long is a plan's (``app.demo.faults``).
+Participants are cut off, slowed down or crashed. If the run was started by ``python -m lab``, which owns
+the ZooKeeper servers, those are also paused, partitioned or killed. The nemesis injects no more concurrent
+faults than the protocol tolerates, because a verdict on a system that refuses everything is meaningless. A
+plan drawn from the run's seed decides which faults occur, when, and for how long (``app.demo.faults``).
 
-Faults hide each other. A client that is cut off does not notice that its server is old, and a write that was
-left half done is soon hidden by the next. So now and then one nemesis has a turn for itself, and one process
-of clients writes while all others read. Turns last some seconds, and are drawn from the seed: so they are the
-same for all processes, wherever they ask for them.
+Faults mask each other. A client that is cut off cannot notice that its server is stale, and an incomplete
+write is soon overwritten by the next one. Time is therefore divided into turns of a few seconds. In some
+turns only one nemesis is active. After the first turn, one client process writes while the others only
+read. Turns are drawn from the seed, so all processes compute the same ones.
 """
 
 import logging
@@ -34,45 +35,54 @@ T = TypeVar("T")
 
 # The shortest fault is over before one operation is.
 SHORTEST_S = 0.005
-# Servers: a follower that hears no leader serves old data for three seconds, at most.
+# Pauses between server faults, and their durations. A follower that has lost its leader serves stale data for
+# at most three seconds.
 _SERVER_REST_S, _SERVER_HURT_S = (0.3, 1.5), (0.1, 3.0)
-# A partition twice: it alone leaves a server that answers, and knows nothing new.
+# Partitions have double weight, because no other fault leaves a server that responds with stale data.
 _TO_SERVERS = (*TO_SERVERS, Fault.PARTITION)
-# A run on real servers is short: so many orders, and another plan is drawn.
+# A run on real servers is short, so a new plan is drawn after this many faults.
 ORDERS_A_PLAN = 3
-# A moment that doesn't come is waited for this long; then the fault comes at any time.
+# How long to wait for an injection point. After that, the fault is injected anyway.
 _PATIENCE_S = 1.5
 _BREATH_S = 0.3
-# Of clients, beside the demo's own.
+# The number of client processes, in addition to the demo's process.
 PROCESSES = 2
-# Some operations' time, less than what a server that is cut off from its leader takes to notice it.
+# A turn is long enough for several operations, but shorter than a server takes to notice a lost leader.
 _TURN_S = 2.5
 # The share of writes among the operations of the process that writes.
 _WRITING = (0.05, 0.9)
 
 
 class Who(StrEnum):
-    """The nemeses, by whom they harm."""
+    """The three nemeses, named after their targets."""
 
     PARTICIPANTS = "participants"
     LINKS = "links"
     SERVERS = "servers"
 
 
-# Servers twice: theirs are few, and other faults hide most of what they do.
+# Which nemesis has a turn to itself (None: all are active). Servers have double weight, because their faults
+# are rare and other faults mask most of their effects.
 _ALONE = (None, *Who, Who.SERVERS)
 
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """One turn; a short load has no other than the first."""
+    """A period of a few seconds with fixed active nemeses and writers. A short workload has only one turn.
 
-    at_work: Set[Who] = frozenset(Who)  # the nemeses
-    writer: int | None = None  # which process of clients writes; None: all do
-    writing: float = 0.5  # the share of writes among its clients' operations
+    Attributes:
+        at_work: The nemeses that are active.
+        writer: The number of the client process that writes. None means that all of them write.
+        writing: The fraction of a writing process's operations that are writes.
+    """
+
+    at_work: Set[Who] = frozenset(Who)
+    writer: int | None = None
+    writing: float = 0.5
 
     @classmethod
     def drawn(cls, seed: int, number: int) -> "Turn":
+        """Return the turn with this number. In turn 0, all nemeses are active and all processes write."""
         if number == 0:
             return cls()
         choose = random.Random(f"{seed} turn {number}")
@@ -81,37 +91,47 @@ class Turn:
         return cls(at_work, choose.randrange(PROCESSES), log_uniform(_WRITING, choose))
 
     def writes(self, process: int) -> float:
-        """The share of writes among the operations of this process."""
+        """Return the fraction of a client process's operations that are writes."""
         return 0.0 if process in self.readers else self.writing
 
     @property
     def readers(self) -> list[int]:
         """The processes that only read."""
-        return [one for one in range(PROCESSES) if self.writer not in (None, one)]
+        return [process for process in range(PROCESSES) if self.writer not in (None, process)]
 
 
 def home(process: int, servers: Sequence[T]) -> T:
-    """A server for each process: one that is cut off from the leader is old, while others write elsewhere."""
+    """Return the server that a client process uses.
+
+    Processes use different servers, so that one can read from a stale, partitioned server while another
+    writes elsewhere.
+    """
     return servers[process % len(servers)]
 
 
 @dataclass(frozen=True, slots=True)
 class Turns:
-    """``began_s``: when the first one began, by the monotonic clock, which all processes share."""
+    """The sequence of turns in one workload.
+
+    Attributes:
+        seed: The seed from which each turn is drawn.
+        began_s: When the first turn began, on the monotonic clock that all processes share.
+    """
 
     seed: int
     began_s: float
 
     def now(self) -> Turn:
+        """Return the current turn."""
         return Turn.drawn(self.seed, int(self._passed_s // _TURN_S))
 
     def wait(self, who: Who) -> None:
-        """Until it is at work."""
+        """Wait for a turn in which the nemesis ``who`` is active."""
         while who not in self.now().at_work:
             eventlet.sleep(self._left_s)
 
     def sleep(self, who: Who, for_s: float) -> None:
-        """So long, but not into a turn in which it is not at work."""
+        """Sleep for ``for_s`` seconds, or until a turn begins in which ``who`` is not active."""
         until_s = time.monotonic() + for_s
         while (left_s := until_s - time.monotonic()) > 0 and who in self.now().at_work:
             eventlet.sleep(min(left_s, self._left_s))
@@ -122,35 +142,43 @@ class Turns:
 
     @property
     def _left_s(self) -> float:
-        """Until the next turn, and a little more: rounded down, it would still be this one."""
+        """The time until the next turn, plus a margin so that rounding cannot end a sleep too early."""
         return _TURN_S - self._passed_s % _TURN_S + 0.001
 
 
 class Moments:
-    """Where an operation says how far it has come, and nemeses lie in wait."""
+    """Connects operations that report injection points with the nemeses that wait for them."""
 
     def __init__(self) -> None:
         self._waiting: dict[str, list[Any]] = {}
 
     def now(self, moment: str | None, victim: int | None = None) -> None:
-        """Faults due at this moment strike before the operation goes on; must not be called from the hub.
+        """Report an injection point, and let the waiting nemeses run before the operation continues.
 
-        ``victim``: whom it concerns, if one.
+        This yields to other green threads, so it must not be called from eventlet's hub.
+
+        Args:
+            moment: The injection point. None does nothing.
+            victim: The number of the victim that the operation concerns, if any.
         """
         for struck in self._waiting.pop(moment, []) if moment else []:
             struck.send(victim)
             eventlet.sleep(0)
 
     def wait(self, moment: str | None, patience_s: float = _PATIENCE_S) -> int | None:
-        """Until then, or for ``patience_s`` seconds; without a moment not at all. Says whom it concerns."""
+        """Wait up to ``patience_s`` seconds for an injection point. Return at once if ``moment`` is None.
+
+        Returns:
+            The victim that was passed to :meth:`now`, or None if there was none or the wait timed out.
+        """
         if moment is None:
             return None
         struck: Any = event.Event()
         self._waiting.setdefault(moment, []).append(struck)
-        found: int | None = struck.wait(timeout=patience_s)
-        if struck in self._waiting.get(moment, []):  # it hasn't come
+        victim: int | None = struck.wait(timeout=patience_s)
+        if struck in self._waiting.get(moment, []):  # the wait timed out
             self._waiting[moment].remove(struck)
-        return found
+        return victim
 
 
 @contextmanager
@@ -163,7 +191,17 @@ def nemesis(
     moments: Moments,
     turns: Turns,
 ) -> Iterator[None]:
-    """Harm participants as ``powers`` allow, and one server at a time, until the block ends. Then heal."""
+    """Inject faults while the block runs, and heal all of them when it ends.
+
+    Args:
+        participants: The possible victims.
+        powers: The limits on faults of participants.
+        servers: Controls the ZooKeeper servers, of which one at a time gets a fault. None spares them.
+        choose: Seeds the plans.
+        recorder: Records the faults of servers. Participants record their own.
+        moments: Reports the injection points that faults wait for.
+        turns: Determines when each nemesis is active.
+    """
     pool = eventlet.GreenPool()
 
     def torment(choose: random.Random) -> None:
@@ -171,9 +209,11 @@ def nemesis(
             eventlet.sleep(order.after_s)
             turns.wait(Who.PARTICIPANTS)
             moments.wait(order.moment)
-            whole = [one for one in participants if one.state == "up"]
-            room = powers.at_most - (len(participants) - len(whole))  # those that are gone count, too
-            victims = [one for number in order.victims if (one := participants[number - 1]) in whole]
+            healthy = [candidate for candidate in participants if candidate.state == "up"]
+            room = powers.at_most - (len(participants) - len(healthy))  # those that are gone count, too
+            victims = [
+                candidate for number in order.victims if (candidate := participants[number - 1]) in healthy
+            ]
             for victim in victims[: max(room, 0)]:
                 try:
                     _harm(victim, order)
@@ -196,7 +236,7 @@ def nemesis(
             for participant in participants:
                 participant.heal()
         except (Unreachable, InDoubt) as error:
-            # The next act will notice; what ended the block (Ctrl-C, ZooKeeper lost) must not be hidden.
+            # The next act will notice. Raising here would hide what ended the block, such as Ctrl-C.
             log.info("not healed: %s", error)
 
 
@@ -212,7 +252,7 @@ def _harm(victim: Participant, order: FaultOrder) -> None:
 
 
 def _heal(victim: Participant, after_s: float) -> None:
-    """Until it is done: a restart needs a server, which may be away for a moment."""
+    """Heal a victim after a delay. Retry, because a restart needs a server and none may be available."""
     eventlet.sleep(after_s)
     while victim.state in ("cut", "slow", "crashed"):
         try:
@@ -228,20 +268,20 @@ def _torment_servers(servers: Servers, choose: random.Random, recorder: Recorder
     except ServersError as error:
         log.warning("no harm to servers: %s", error)
         return
-    # With a single server every harm is an outage of everything.
+    # A single server gets no faults, because each would be a total outage.
     powers = Powers(_TO_SERVERS, count, min(1, count - 1), _SERVER_REST_S, _SERVER_HURT_S)
     for order in orders(powers, choose, ORDERS_A_PLAN):
         eventlet.sleep(order.after_s)
         turns.wait(Who.SERVERS)
         (server,) = order.victims
         if order.fault is Fault.PARTITION and (readers := turns.now().readers):
-            # Where its clients write they learn nothing from it: they wait.
+            # Choose a reader's server. Clients that write would only block, and never see its stale data.
             server = home(choose.choice(readers), range(1, count + 1))
         try:
             recorder.fault(f"{order.fault} server", server)
             getattr(servers, order.fault)(server)
             eventlet.sleep(order.for_s)
-            servers.mend()  # and all serve: to harm the next before that would be an outage of everything
+            servers.mend()  # waits until all serve, or the next fault would be a total outage
             recorder.fault("heal server", server)
         except ServersError as error:
             log.warning("server %s: %s", server, error)

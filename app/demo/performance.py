@@ -1,6 +1,7 @@
-"""For demos that began as a copy of release 10.0's easy one; new ones take ``app.demo.demo_run``.
+"""This module supports demos that were copied from the easy demo of release 10.0.
 
-Their acts know the stage alone, and call some of it by other names.
+Their acts take only the stage, and use older names for some of its members. New demos should use
+``app.demo.demo_run``.
 """
 
 import sys
@@ -16,16 +17,18 @@ from app.earlier import gone
 __all__ = ["Demo", "leave", "main_of"]
 
 sys.stderr.write(f"{__name__} is called {demo_run.__name__} now\n")
-vars(errors)["NotUnderstood"] = errors.Malformed  # which such a demo imports next
+vars(errors)["NotUnderstood"] = errors.Malformed  # such a demo imports this name next
 
 
 def Demo(*, opening: Callable[[Stage], None], **others: Any) -> demo_run.Demo[Stage]:  # noqa: N802 (a class)
+    """Return a ``demo_run.Demo`` whose acts receive a stage with the member names of release 10.0."""
+
     def opened(stage: Stage) -> Stage:
         stage.__class__ = _Stage
         opening(stage)
         return stage
 
-    if others["name"] == "medium":  # whose pair and users are others today
+    if others["name"] == "medium":  # its pair and users have an incompatible interface
         gone(others["program"])
     return demo_run.Demo(opening=opened, **others)
 

@@ -1,7 +1,8 @@
-"""The pods that take part in a demo: which ones, the requests to each, and its reports.
+"""This module chooses the pods that take part in a demo, sends them requests and receives their reports.
 
-These go over the demo's own session, without a link, and on the other side over the worker's main session: so
-a participant that is cut off still gets the order to heal. A request without a reply is in doubt, not failed.
+Requests travel over the demo's own session, which uses no link, and over the worker's main session. A
+participant that is cut off therefore still receives the command to heal. A request without a reply is in
+doubt; it has not necessarily failed.
 """
 
 import logging
@@ -27,43 +28,67 @@ from app.zookeeper.reconcile import Reconciler
 
 log = logging.getLogger(__name__)
 
-# An order or a quick question; a restart has to connect, which may take seven seconds.
+# The timeouts for a command and for a query. A restart has to connect, which may take seven seconds.
 ORDER_S = 12.0
 _QUESTION_S = 6.0
-# A live worker hears of a new run at once; one that is busy, or just starting, takes a moment.
+# How long to wait for invited workers. They normally join at once, but a busy or starting one takes longer.
 _COMING_S = 30.0
 
 
 class PodClient:
-    """Asks one pod, and hears what it reports."""
+    """Sends requests to one pod, and receives its reports.
+
+    Args:
+        client: A client in the run's chroot.
+        pod: The pod's name.
+
+    Attributes:
+        report: The pod's latest report, or None while the pod is absent.
+        on_entry: Called with each entry of the pod's log, in order, and its time on the local clock.
+        on_report: Called with each new report, or with None when the pod disappears.
+        open: Starts following the pod's reports.
+        close: Stops following them.
+    """
 
     def __init__(self, client: KazooClient, pod: str) -> None:
-        self._client = client  # in the run's chroot
+        self._client = client
         self.pod = pod
-        self.report: Report | None = None  # what the pod said last; None while it isn't there
-        # Each entry of its log, in order, and when it happened by our clock; and each report, or None.
+        self.report: Report | None = None
         self.on_entry: Callable[[Entry, int], None] = lambda entry, at_ns: None
         self.on_report: Callable[[Report | None], None] = lambda report: None
         self._reconciler = Reconciler(client, pod, self._look)
         self.open, self.close = self._reconciler.start, self._reconciler.stop
-        self._turn = semaphore.Semaphore()  # reports come by the watch, and with the answers to orders
-        self._heard: tuple[str, int] = ("", 0)  # (incarnation, entries of its log that we have had)
+        self._turn = semaphore.Semaphore()  # reports arrive both by the watch and in replies
+        self._heard: tuple[str, int] = ("", 0)  # (incarnation, number of its log entries received)
         self._waiting: set[Any] = set()
 
     def moment_ns(self, at_ns: int) -> int:
-        """A moment of the pod's clock by ours: its own on one machine, else the moment when we heard."""
+        """Convert a time on the pod's monotonic clock to the local clock.
+
+        On the same machine the two clocks are the same. Otherwise the current time is used.
+        """
         now = time.monotonic_ns()
         same = self.report is not None and self.report.machine == this_machine()
         return min(at_ns, now) if same else now
 
-    # -- asking --
+    # -- requests --
 
     def order(self, do: Any, **words: Any) -> None:
-        """Give an order; returns when it is carried out, and reported. Raises as the pod does, or InDoubt."""
+        """Send a command, and wait until the pod has executed and reported it. See :meth:`ask`."""
         self.ask(do, ORDER_S, **words)
 
     def ask(self, do: Any, timeout_s: float = _QUESTION_S, **words: Any) -> Reply:
-        """Its answer. Raises what the pod raised (an ending of app.errors), or InDoubt if it is silent."""
+        """Send a request and return the pod's reply.
+
+        Args:
+            do: The kind of request.
+            timeout_s: How long to wait for the reply.
+            **words: The other fields of the ``Request``.
+
+        Raises:
+            InDoubt: The pod is absent, restarted, or did not reply in time.
+            LessonError: The error that the request raised in the pod.
+        """
         report = self.report
         doubt = InDoubt(
             f"no reply from {self.pod}: what became of the request is unknown", ask_again=words.get("job_id")
@@ -77,13 +102,13 @@ class PodClient:
         try:
             while not deadline.passed and self._same_incarnation(report):
                 try:
-                    answer = self._exchange(path, question, report, changed, deadline)
+                    reply = self._exchange(path, question, report, changed, deadline)
                 except zk.NO_REPLY:
-                    zk.wait_connected(self._client, deadline)  # the same id again: it is taken once
+                    zk.wait_connected(self._client, deadline)  # retry with the same id, which runs only once
                 else:
-                    if answer.report is not None:
-                        self._hear(answer.report)
-                    return answer.checked(str(words.get("job_id", "")))
+                    if reply.report is not None:
+                        self._hear(reply.report)
+                    return reply.checked(str(words.get("job_id", "")))
         except (queue.Empty, NoNodeError) as error:  # too late, or the run is over
             raise doubt from error
         finally:
@@ -97,7 +122,7 @@ class PodClient:
     def _exchange(
         self, path: str, question: bytes, report: Report, changed: Any, deadline: zk.Deadline
     ) -> Reply:
-        """Put the request there, and wait until the reply stands in its place."""
+        """Create the request's znode, and wait until the pod overwrites it with the reply."""
         created = self._client.create_async(path, question)
         got = self._client.get_async(path, watch=changed.put)  # pipelined
         with suppress(NodeExistsError):
@@ -108,14 +133,14 @@ class PodClient:
                 return Reply.from_bytes(data)
             changed.get(timeout=deadline.left_s)
             if not self._same_incarnation(report):
-                raise queue.Empty  # it has died: no reply will come
+                raise queue.Empty  # the pod has died, so no reply will come
             got = self._client.get_async(path, watch=changed.put)
 
-    # -- hearing --
+    # -- reports --
 
     def _look(self) -> None:
         deadline, path = zk.Deadline(zk.STEP_S), paths.here(self.pod)
-        seen = self._client.exists_async(path, watch=self._reconciler.wake)  # also before it has come
+        seen = self._client.exists_async(path, watch=self._reconciler.wake)  # works before the znode exists
         found = zk.get(self._client, path, deadline)
         zk.wait(seen, deadline)
         if found is not None:
@@ -137,23 +162,25 @@ class PodClient:
             self._take_entries(report)
             if before and before.incarnation != report.incarnation:
                 self._disturb()
-            if self.report is report:  # it may have gone while we asked it for what we had missed
+            if self.report is report:  # the pod may have gone while missed entries were fetched
                 self.on_report(report)
 
     def _disturb(self) -> None:
-        """Wake all that wait for a reply: that incarnation will give none."""
+        """Wake all threads that wait for a reply, because their incarnation of the pod is gone."""
         for changed in self._waiting:
             changed.put(None)
 
     def _take_entries(self, report: Report) -> None:
-        """Pass on what is new in its log, and ask for what we have missed."""
-        incarnation, had = self._heard
-        had = had if incarnation == report.incarnation else 0
-        new = list(report.log[max(0, had - report.first) :])
+        """Pass new log entries to ``on_entry``, after fetching any that were missed."""
+        incarnation, received = self._heard
+        received = received if incarnation == report.incarnation else 0
+        new = list(report.log[max(0, received - report.first) :])
         missed: list[Entry] = []
         try:
-            while had + len(missed) < report.first:
-                more = self.ask("log", since=had + len(missed)).log[: report.first - had - len(missed)]
+            while received + len(missed) < report.first:
+                more = self.ask("log", since=received + len(missed)).log[
+                    : report.first - received - len(missed)
+                ]
                 if not more:
                     break
                 missed += more
@@ -161,13 +188,17 @@ class PodClient:
             log.warning("%s: some of its log is not seen: %s", self.pod, error)
         for entry in missed + new:
             self.on_entry(entry, self.moment_ns(entry.at_ns))
-        self._heard = (report.incarnation, max(had, report.first + len(report.log)))
+        self._heard = (report.incarnation, max(received, report.first + len(report.log)))
 
 
 def live_workers(client: KazooClient) -> dict[str, dict[str, Any]]:
-    """What each live worker says of itself, in the order of their numbers. Raises one of zk.NO_REPLY.
+    """Return the description that each live worker publishes, by name, in numerical order.
 
-    ``client``: without a chroot.
+    Args:
+        client: A client without a chroot.
+
+    Raises:
+        Exception: One of ``zk.NO_REPLY``.
     """
     found: dict[str, dict[str, Any]] = {}
     with suppress(NoNodeError):  # no worker has ever been here
@@ -178,9 +209,16 @@ def live_workers(client: KazooClient) -> dict[str, dict[str, Any]]:
 def choose_pods(
     options: Options, needed: int, client: KazooClient, environ: Mapping[str, str]
 ) -> tuple[str, ...]:
-    """The names of the pods that take part; none: all participants live in this process.
+    """Return the names of the pods that take part, or no names if all participants run locally.
 
-    Raises BadSettingError with one line if there are fewer live workers than were asked for.
+    Args:
+        options: Supplies ``--participants``.
+        needed: The number of pods that the demo needs.
+        client: A client without a chroot.
+        environ: The environment. With "auto", pods are used only if ``POD_NAME`` is set.
+
+    Raises:
+        BadSettingError: ``--participants pods`` was given, but there are too few live workers.
     """
     if options.participants == "local" or (options.participants == "auto" and "POD_NAME" not in environ):
         return ()
@@ -197,29 +235,41 @@ def choose_pods(
 
 
 class GuestPods:
-    """The pods that take part in one run as its guests, and their mailboxes."""
+    """The pods that take part in one run, with a :class:`PodClient` for each.
+
+    Attributes:
+        pods: The pods' names. The i-th pod hosts replica i. Empty if all participants run in this process.
+        least: The number of pods that must remain for the run to continue.
+    """
 
     def __init__(self, client: KazooClient, pods: tuple[str, ...], least: int = 0) -> None:
-        self.pods = pods  # their names; the i-th one hosts replica i. None: all live in this process
-        self.least = least  # so many must be left for the run to go on
+        self.pods = pods
+        self.least = least
         self._pod_clients = {pod: PodClient(client, pod) for pod in pods}
 
     def pod_client(self, pod: str) -> PodClient:
+        """Return the client that communicates with the named pod."""
         return self._pod_clients[pod]
 
     def open(self) -> None:
-        """Wait until all have come. Raises InDoubt (one doesn't) or BadSettingError (one can't)."""
-        waiting, all_of_them = Waiting(), self._pod_clients.items()
+        """Wait until all pods have joined the run.
+
+        Raises:
+            InDoubt: A pod did not join in time.
+            BadSettingError: A pod declined the invitation.
+        """
+        waiting, clients_by_pod = Waiting(), self._pod_clients.items()
         for pod_client in self._pod_clients.values():
             pod_client.on_report = waiting.notify
             pod_client.open()
-        if not waiting.until(lambda: all(one.report for _, one in all_of_them), _COMING_S):
-            awaited = ", ".join(pod for pod, one in all_of_them if one.report is None)
+        if not waiting.until(lambda: all(invited.report for _, invited in clients_by_pod), _COMING_S):
+            awaited = ", ".join(pod for pod, invited in clients_by_pod if invited.report is None)
             raise InDoubt(f"{awaited} did not follow the invitation within {_COMING_S:g} s")
         for pod_client in self._pod_clients.values():
             if pod_client.report is not None and pod_client.report.declined is not None:
                 raise BadSettingError(pod_client.report.declined)
 
     def close(self) -> None:
+        """Stop following the pods' reports."""
         for pod_client in self._pod_clients.values():
             pod_client.close()

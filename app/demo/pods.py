@@ -1,6 +1,6 @@
-"""A participant whose body is a pod: a guest in a live worker, which gets its orders by requests.
+"""This module provides proxies for participants that run in a live worker and are controlled by requests.
 
-Its role there looks like that of a local participant (``ConfigReplica``, ``Member``), as far as the acts go.
+To the acts, the role of such a participant looks like a local ``ConfigReplica`` or ``Member``.
 """
 
 import logging
@@ -21,26 +21,35 @@ from app.zookeeper import client as zk
 
 log = logging.getLogger(__name__)
 
-# At the run's end: a guest that misses "leave" leaves by itself, since the run's root is gone.
+# The timeout for "leave". A worker that misses the command leaves anyway when the run's root is removed.
 _LEAVE_S = 4.0
-# A worker that has just returned may have to wait until its former session has expired.
+# The pause between attempts to restart a role. A returning worker may have to wait for its old session to
+# expire.
 _AGAIN_S = 1.0
-# A request may wait for the ACK, for a decision, and for a store that is away; the pod says when it gives up.
+# Added to the ACK timeout, because a request may also wait for a decision and for ZooKeeper. The pod itself
+# reports when it gives up.
 _REQUEST_EXTRA_S = 15.0
 
 Heard = Callable[[Entry, int], None]
 
 
 class RemoteConfig:
-    """A pod's copy of the configuration."""
+    """A proxy for the configuration replica in a pod.
+
+    Attributes:
+        copy: The configuration that the pod last reported.
+        rejected: Why the replica did not apply the newest value, or None if it did.
+        applied_at: When the configuration was last replaced, in seconds on the local monotonic clock.
+    """
 
     def __init__(self, pod_client: PodClient) -> None:
         self._pod_client = pod_client
-        self.copy = Copy()  # as the pod has last reported
+        self.copy = Copy()
         self.rejected: str | None = None
-        self.applied_at = time.monotonic()  # when the copy was last replaced, by our clock
+        self.applied_at = time.monotonic()
 
     def hear(self, report: Report | None) -> None:
+        """Update the attributes from a report. They keep their values if the pod is gone."""
         if report is None:
             return
         if report.copy_mzxid != self.copy.mzxid and report.copy_mzxid >= 0:
@@ -50,13 +59,16 @@ class RemoteConfig:
 
     @property
     def silent_s(self) -> float:
-        """Seconds since ZooKeeper last answered this copy, as it says now."""
+        """The seconds since ZooKeeper last responded to the replica. Each access asks the pod."""
         return self._pod_client.ask("silent").silent_s
 
 
 @dataclass(eq=False)
 class RemotePrimary:
-    """A primary in a pod. It stays the same one when it is deposed, and may not know of it."""
+    """A proxy for a primary in a pod.
+
+    It keeps referring to the same primary after that primary is deposed, which the primary may not know yet.
+    """
 
     _pod_client: PodClient
     _number: int
@@ -64,23 +76,29 @@ class RemotePrimary:
     _timeout_s: float
 
     def submit(self, job_id: str, payload: bytes) -> object:
-        """As Primary.submit, and raises as it does; InDoubt also if the pod is silent."""
+        """Call ``Primary.submit`` in the pod and raise its errors, or InDoubt if the pod is silent."""
         words = {"primary": self._number, "job_id": job_id, "payload": payload}
         return self._pod_client.ask("submit", self._timeout_s, **words)
 
     def read(self, job_id: str) -> bytes | None:
+        """Call ``Primary.read`` in the pod and return the payload, or None if there is none."""
         return self._pod_client.ask("read", self._timeout_s, primary=self._number, job_id=job_id).payload
 
 
 @dataclass(frozen=True, slots=True)
 class RemoteBackup:
-    """The backup that a pod's member is."""
+    """The backup role of a member in a pod, with the epoch that it serves."""
 
     epoch: Epoch
 
 
 class RemoteMember:
-    """A pod's member of the pair: its roles as it has last reported them."""
+    """A proxy for a member of the primary-backup pair in a pod.
+
+    Attributes:
+        primary: Its primary role according to the last report, or None.
+        backup: Its backup role according to the last report, or None.
+    """
 
     def __init__(self, pod_client: PodClient, ack_timeout_s: float) -> None:
         self._pod_client = pod_client
@@ -90,6 +108,7 @@ class RemoteMember:
         self.backup: RemoteBackup | None = None
 
     def hear(self, report: Report | None) -> None:
+        """Update the roles from a report. A pod that is gone has no role."""
         self.primary = self.backup = None
         if report is not None and report.backs_up is not None:
             self.backup = RemoteBackup(Epoch(report.backs_up))
@@ -99,28 +118,45 @@ class RemoteMember:
             self.primary.epoch = new.epoch
 
     def load(self, job_id: str, digest: str) -> bytes | None:
-        """The copy on its disk, which is there also while the guest has crashed. Raises InDoubt."""
+        """Return a payload from the pod's disk, or None. This also works after an injected crash.
+
+        Raises:
+            InDoubt: The pod did not reply.
+        """
         return self._pod_client.ask("load", job_id=job_id, digest=digest).payload
 
 
 @dataclass(eq=False)
 class GuestPod:
-    """A participant's body in another process."""
+    """The body of a participant that runs in a live worker's process.
+
+    Attributes:
+        pod_client: Communicates with the worker.
+        hosts: The connection string for sessions that reach the pod's replica.
+        chroot: The chroot of those sessions.
+        part: The role that the pod performs.
+        heard: Called with each entry of the pod's log and its time on the local clock, in nanoseconds.
+        changed: Called when the pod's report has changed. It must return quickly.
+        on_lost: Called when the pod disappears. ``Participant`` sets it.
+        on_return: Called when the pod is present again, with True if it lost its memory. ``Participant``
+            sets it.
+        roles: The proxy for the pod's role. A replica host has none, because ``/hosts`` shows its state.
+    """
 
     pod_client: PodClient
-    hosts: str  # for sessions that reach its replica, below ``chroot``
+    hosts: str
     chroot: str
     part: Part
-    heard: Heard  # each entry of its log, and when that was by our clock (ns)
-    changed: Callable[[], None]  # what it says of itself has; must return quickly
-    on_lost: Callable[[], None] = lambda: None  # set by the participant, as is the next
-    on_return: Callable[[bool], None] = lambda fresh: None  # whether its memory is new
+    heard: Heard
+    changed: Callable[[], None]
+    on_lost: Callable[[], None] = lambda: None
+    on_return: Callable[[bool], None] = lambda fresh: None
 
     def __post_init__(self) -> None:
         self._incarnation: str | None = None
         self._plays = False
         self._return: Any = None
-        self.roles: list[RemoteConfig | RemoteMember] = []  # that a host serves is seen in ``/hosts``
+        self.roles: list[RemoteConfig | RemoteMember] = []
         if self.part.kind == "config":
             self.roles.append(RemoteConfig(self.pod_client))
         elif self.part.kind == "member":
@@ -131,14 +167,21 @@ class GuestPod:
 
     @property
     def connected(self) -> bool:
+        """Whether the participant is connected to ZooKeeper, according to its last report."""
         return self.pod_client.report is not None and self.pod_client.report.connected
 
     @property
     def session(self) -> int | None:
+        """The participant's session id according to its last report, or None."""
         return self.pod_client.report.session if self.pod_client.report is not None else None
 
     def start(self) -> None:
-        """Give it its part. Raises Unreachable, or InDoubt if it is silent."""
+        """Tell the pod to start its role.
+
+        Raises:
+            Unreachable: The pod could not connect to ZooKeeper.
+            InDoubt: The pod is gone or did not reply.
+        """
         report = self.pod_client.report
         if report is None:
             raise InDoubt(f"{self.pod_client.pod} is gone before it could take its part")
@@ -149,14 +192,18 @@ class GuestPod:
         self._plays = True
 
     def connect(self) -> Any:
-        """A session that reaches what the pod hosts: on no link, for only its host's death is a fault."""
+        """Open a session that reaches the pod's replica.
+
+        The session uses no link, so it notices no fault except the host's death.
+        """
         return zk.connect(self.hosts, chroot=self.chroot, session_timeout_s=self.part.session_timeout_s)
 
     def slow(self, delay_s: float) -> None:
+        """Tell the pod to delay the traffic on its link by ``delay_s`` seconds."""
         self.pod_client.order("slow", delay_s=delay_s)
 
     def close(self) -> None:
-        """Let it leave the run."""
+        """Tell the pod to leave the run. A failure to reach it is only logged."""
         if self._return is not None:
             self._return.kill()
         self.pod_client.on_report = lambda report: None
@@ -181,7 +228,7 @@ class GuestPod:
         self.changed()
 
     def _come_back(self, incarnation: str) -> None:
-        """Its worker has died and returned: it plays its part again, from its disk."""
+        """Start the role again, from its disk, in a worker that has died and returned."""
         while self._incarnation == incarnation:
             try:
                 self.pod_client.order("start", part=self.part)

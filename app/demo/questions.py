@@ -1,4 +1,7 @@
-"""The scenes of questions.toml. ``python -m app.demo.questions > predictions.html`` is the sheet to print."""
+"""This module loads the prediction questions from ``questions.toml``.
+
+``python -m app.demo.questions > predictions.html`` writes them as a sheet to print.
+"""
 
 import codecs
 import sys
@@ -84,10 +87,10 @@ def _check_text(place: str, value: object) -> str:
     return str(value)
 
 
-# Ours, then those of another week, which stand where Python finds its demo.
+# The built-in questions, then those of other course modules, which are found on sys.path like their demos.
 _FILES = [_OURS, *filter(Path.is_file, (Path(folder, _OURS.name) for folder in dict.fromkeys(sys.path)))]
 SCENES = {name: scene for file in _FILES for name, scene in read_questions(file).items()}
-# The page's steps.
+# The steps of the lesson in the web UI.
 LESSON = [scene for scene in SCENES.values() if "do" in scene]
 STYLE = "body{font:12pt sans-serif}li{break-inside:avoid}hr{margin:2.2em 0 1em}"
 
@@ -106,22 +109,25 @@ def question_for(key: str, act_title: str, act_function: str) -> dict[str, Any] 
 
 
 def reasons(scene: dict[str, Any]) -> list[str]:
-    """Which answer is right, and why; then of each other one what would have to be true for it."""
+    """Return lines that explain the right answer, and what would have to be true for each wrong one."""
     lettered = list(zip(LETTERS, scene["answers"], strict=False))
     right = next(letter for letter, (_, *unless) in lettered if not unless)
-    return [f"Why {right}: {scene['why']}", *(f"{letter}: {one[1]}" for letter, one in lettered if one[1:])]
+    return [
+        f"Why {right}: {scene['why']}",
+        *(f"{letter}: {answer[1]}" for letter, answer in lettered if answer[1:]),
+    ]
 
 
 def sheet() -> str:
-    """The questions with their answers, and a line for each reason."""
-    asked = ""
+    """Return an HTML page with all questions and their choices, and a line on which to write each reason."""
+    items = ""
     for scene in SCENES.values():
         answers = "".join(f"<li>{escape(answer)}" for answer, *_ in scene["answers"])
-        asked += f"<li>{escape(scene['ask'])}<ol type=A>{answers}</ol><hr>"
+        items += f"<li>{escape(scene['ask'])}<ol type=A>{answers}</ol><hr>"
     head = f"<!doctype html><meta charset=utf-8><title>Predictions</title><style>{STYLE}</style>"
-    return f"{head}<h1>What will happen?</h1><ol>{asked}</ol>"
+    return f"{head}<h1>What will happen?</h1><ol>{items}</ol>"
 
 
 if __name__ == "__main__":
-    # In ASCII, which Windows' code pages leave as it is, also where PowerShell writes the file.
+    # Write ASCII, which survives Windows code pages and redirection in PowerShell.
     sys.stdout.write(sheet().encode("ascii", "xmlcharrefreplace").decode())

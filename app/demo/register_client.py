@@ -1,4 +1,7 @@
-"""One client of a register, recorded for the checker, whatever the protocol; and its way to the replicas."""
+"""This module provides a register client whose operations are recorded for the checker.
+
+The client works with both the naive version and the full protocol.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -23,74 +26,105 @@ _OTHERS_FIRST_S = 0.3
 
 @dataclass(eq=False)
 class Answers:
-    """Who has answered a client: the hosts that its latest read heard, or that have its latest write."""
+    """Tracks which hosts responded to a client's latest read and acknowledged its latest write.
 
-    hosts: Sequence[str] = ()  # of replica 1, 2, ...; none, where they aren't known
-    on_answer: Callable[[int, Any], None] = lambda index, held: None  # who else is told, as by ``Register``
+    Attributes:
+        hosts: The names of the hosts of replicas 1, 2 and so on. Empty if they are unknown.
+        on_answer: A further callback for responses, with the signature that ``Register`` uses.
+        on_ack: A further callback for acknowledgements, with the signature that ``Register`` uses.
+        read: The hosts that have responded since the latest read began.
+        write: The hosts that have acknowledged a store since the latest write began.
+    """
+
+    hosts: Sequence[str] = ()
+    on_answer: Callable[[int, Any], None] = lambda index, held: None
     on_ack: Callable[[Any, int], None] = lambda version, index: None
     read: list[str] = field(default_factory=list)
     write: list[str] = field(default_factory=list)
 
     def heard(self, index: int, held: object) -> None:
+        """Note the response of replica ``index``. Pass this method to ``Register`` as ``on_answer``."""
         self.read += self.hosts[index - 1 : index]
         self.on_answer(index, held)
 
     def stored(self, version: object, index: int) -> None:
+        """Note the acknowledgement of replica ``index``. Pass this method to ``Register`` as ``on_ack``."""
         self.write += self.hosts[index - 1 : index]
         self.on_ack(version, index)
 
 
 @dataclass(eq=False)
 class RegisterClient:
-    """One client of a register, by either protocol; each operation is recorded with its ending."""
+    """A client of a register that records each operation with its outcome.
+
+    Attributes:
+        name: The client's name in the history.
+        key: The register's key in the history.
+        register: The register, of either protocol.
+        recorder: Receives the operations.
+        new_value: Supplies the value for a write that is given none. The default is the name and a number.
+        answers: The tracker to which ``register`` reports its responses.
+    """
 
     name: str
     key: str
     register: Register
     recorder: Recorder
-    new_value: Callable[[], str] | None = None  # where a write names none; by default, the name and a number
-    answers: Answers = field(default_factory=Answers)  # what ``register`` tells who answers
+    new_value: Callable[[], str] | None = None
+    answers: Answers = field(default_factory=Answers)
 
     def __post_init__(self) -> None:
         self._numbers = count(1)
 
     def write(self, value: str | None = None) -> str:
-        """Write ``value``, or a new one; returns it."""
+        """Write ``value``, or a new unique value if none is given, and return what was written."""
         unique = value or (self.new_value() if self.new_value else f"{self.name}-{next(self._numbers)}")
-        (by := self.answers.write).clear()
-        recorded_write(self.recorder, self.name, self.key, unique, lambda: stored(self.register, unique), by)
+        (responders := self.answers.write).clear()
+        recorded_write(
+            self.recorder, self.name, self.key, unique, lambda: stored(self.register, unique), responders
+        )
         return unique
 
     def close(self) -> None:
-        """Leave nothing behind: a full register may still be bringing slow replicas up to date."""
+        """Close the register, which may still be updating slow replicas in the background."""
         self.register.close()
 
     def read(self) -> Value:
-        (by := self.answers.read).clear()
-        return recorded_read(self.recorder, self.name, self.key, partial(found, self.register), by)
+        """Read the register and return its value, or None if it was never written."""
+        (responders := self.answers.read).clear()
+        return recorded_read(self.recorder, self.name, self.key, partial(found, self.register), responders)
 
 
 def stored(register: Register, value: str) -> Version | None:
-    """Write it; the version that it has, for the history."""
+    """Write a value, and return its version in the form that the history uses."""
     return _told(register.write(value.encode()))
 
 
 def found(register: Register) -> tuple[Value, Version | None]:
-    """What a read returns, as the history has it."""
+    """Read the register, and return its value and version in the form that the history uses."""
     held = register.read()
     version = _told(held.version)
     return held.value.decode() if version or held.value else None, version
 
 
 def _told(version: versions.Version) -> Version | None:
-    """None, where nothing was written, and of the notes' protocol, whose versions order nothing."""
+    """Convert a version for the history.
+
+    Return None if nothing was written, and for the naive version, whose versions do not order the writes.
+    """
     return (version.counter, version.writer) if version.writer else None
 
 
 class HostedReplicas(Replicas):
-    """A client whose own link to a replica is down would wait for it, and call it silent in the end.
+    """Replicas that are reported as offline if they have no host.
 
-    So here the ensemble says whether replica i is ``hosted`` now.
+    Without this check, a client whose link to a replica is down would wait until its timeout and then
+    report the replica as silent.
+
+    Args:
+        object_id: The object's name.
+        clients: One ZooKeeper client for each replica.
+        hosted: Returns whether the replica with the given number has a host now.
     """
 
     def __init__(self, object_id: str, clients: Sequence[Any], hosted: Callable[[int], bool]) -> None:
@@ -98,7 +132,8 @@ class HostedReplicas(Replicas):
         self._hosted = hosted
 
     def reading(self, index: int, deadline: zk.Deadline) -> Reading | Offline:
+        """Return a replica's content, or ``Offline`` after a short delay if it has no host."""
         found = super().reading(index, deadline) if self._hosted(index) else Offline("no live host")
-        if isinstance(found, Offline):  # those that live are heard first, and a refusal names them
+        if isinstance(found, Offline):  # let live replicas respond first, so that a refusal names them
             eventlet.sleep(min(_OTHERS_FIRST_S, deadline.left_s))
         return found

@@ -1,8 +1,8 @@
-"""Orders to the servers under a demo: kill one, pause it, cut it from its peers.
+"""This module sends commands that kill, pause or partition the ZooKeeper servers of a demo.
 
-The servers belong to another process (`python -m lab`), since the owner of processes and containers waits for
-them, and such a wait would freeze every green thread of a demo. Here is only the asking side: a request and
-a reply, each one line of JSON, through the Unix socket that LAB_CONTROL names.
+Another process (``python -m lab``) owns the servers, because the owner of processes and containers has to
+wait for them, and that would block every green thread of a demo. This module is only the client side. Each
+request and each reply is one line of JSON on the Unix socket that ``LAB_CONTROL`` names.
 """
 
 import json
@@ -16,17 +16,25 @@ from eventlet.green import socket
 
 from app.errors import LessonError
 
-ANSWER_S = 45.0  # an order; each takes a second or two
-MEND_S = 90.0  # all servers back and voting
+ANSWER_S = 45.0  # the timeout for a command, which normally takes a second or two
+MEND_S = 90.0  # the timeout for all servers to be running and voting again
 
 
 class ServersError(LessonError):
-    """An order was not carried out, or had no reply. The message is one line."""
+    """A command was not executed or got no reply. The message is one line."""
 
 
 @dataclass(frozen=True)
 class ServerStatus:
-    """One server, as the laboratory sees it; without a mode it serves no client, without a pid it is down."""
+    """The state of one server, as the lab sees it.
+
+    Attributes:
+        index: The server's number.
+        hosts: The address for its clients.
+        mode: Its role in the ensemble, or None if it is not serving clients.
+        pid: Its process id, or None if it is down.
+        container: Its container, if it runs in one.
+    """
 
     index: int
     hosts: str
@@ -36,12 +44,14 @@ class ServerStatus:
 
 
 def _order(verb: str) -> Callable[["Servers", int], None]:
-    """A method that does this to one server."""
+    """Return a method that sends the command ``verb`` for one server."""
     return lambda servers, server: servers._ask(verb, server)  # noqa: SLF001 (its own)
 
 
 class Servers:
-    """The servers of the laboratory. While one waits for an answer, other green threads go on.
+    """Controls the lab's ZooKeeper servers. Other green threads keep running while a command waits.
+
+    Every command raises :class:`ServersError` if it fails or gets no reply.
 
     Args:
         path: The Unix socket on which the lab accepts commands.
@@ -56,35 +66,36 @@ class Servers:
     def from_environment(
         cls, environ: Mapping[str, str], *, socket_module: ModuleType = socket
     ) -> Self | None:
-        """The servers that LAB_CONTROL names; None where there is no laboratory, so no server to harm."""
+        """Return the servers of the lab that ``LAB_CONTROL`` names, or None if it is not set."""
         path = environ.get("LAB_CONTROL")
         return cls(path, socket_module=socket_module) if path else None
 
     def status(self) -> list[ServerStatus]:
+        """Return the state of every server."""
         try:
             return [ServerStatus(**fields) for fields in self._ask("status")]
         except TypeError as exc:
             raise ServersError(f"the laboratory answered in another format: {exc}") from exc
 
     def leader(self) -> int | None:
-        """The number of the server that leads now, if one does."""
+        """Return the number of the server that is the leader, or None if there is no leader."""
         index = self._ask("leader")
         return index if isinstance(index, int) else None
 
     def log(self, server: int) -> str:
-        """The last lines of its log, some thousand of them."""
+        """Return the end of a server's log, on the order of a thousand lines."""
         return str(self._ask("log", server))
 
     kill = _order("kill")  # SIGKILL
-    pause = _order("pause")  # SIGSTOP: it stands still, its connections stay open
+    pause = _order("pause")  # SIGSTOP: the server is suspended, and its connections stay open
     resume = _order("resume")
-    stop = _order("stop")  # an orderly end
-    restart = _order("restart")  # with its data, a server that is down
+    stop = _order("stop")  # a clean shutdown
+    restart = _order("restart")  # starts a server that is down, with its data
     partition = _order("partition")  # cut from the other servers; its clients still reach it
     heal = _order("heal")
 
     def mend(self) -> None:
-        """Undo whatever was done to any server, and return when all serve."""
+        """Undo the faults of all servers, and wait until all of them serve clients."""
         self._ask("mend", deadline_s=MEND_S)
 
     def _ask(self, verb: str, server: int = 0, deadline_s: float = ANSWER_S) -> Any:

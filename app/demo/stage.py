@@ -51,7 +51,7 @@ _FAULT_EVERY_S = (0.1, 0.6)
 _SESSIONS = 2  # the longest fault lasts this many session timeouts
 _NONE = "no fault"
 
-Group = TypeVar("Group")  # the participants as an act uses them: Copies, a Pair, a ReplicaSet
+Group = TypeVar("Group")  # what the acts receive: Copies, a Pair, a ReplicaSet
 
 
 class CannotGoOn(Exception):

@@ -1,1 +1,1 @@
-"""The one place that talks to ZooKeeper: connecting, waiting, one meaning for each failure, every path."""
+"""This package is the project's interface to ZooKeeper: connections, timeouts, errors and znode paths."""

@@ -1,10 +1,15 @@
-"""Connecting to ZooKeeper, waiting with a deadline, and one meaning for each failure.
+"""This module connects to ZooKeeper, waits for requests with a deadline, and classifies their errors.
 
-kazoo's errors are of two kinds, and only two. Either a server has answered (``NoNodeError``,
-``BadVersionError``, a transaction rolled back): then the request provably did or did not happen. Or nobody
-has (:data:`NO_REPLY`): then it may have happened, or may happen yet, for kazoo sends what it has queued
-once it is connected again. The protocols turn the first into a result or ``Refused`` and the second into
-``InDoubt``.
+kazoo's errors fall into exactly two groups:
+
+- A server replied, for example with ``NoNodeError``, ``BadVersionError`` or a rolled-back transaction. It
+  is then certain whether the request took effect.
+- No server replied (:data:`NO_REPLY`). The request may have taken effect. It may also take effect later,
+  because kazoo sends its queued requests after it reconnects.
+
+The protocols turn the first group into a result or ``Refused``, and the second into ``InDoubt``. Every
+function here that waits for a request raises one of ``NO_REPLY`` if no reply arrives, unless its docstring
+says otherwise.
 """
 
 import random
@@ -28,7 +33,7 @@ from app.zookeeper.surroundings import around
 
 Result = TypeVar("Result")
 
-# No reply: what became of the request is unknown.
+# The errors that mean that no reply arrived, so the outcome of the request is unknown.
 NO_REPLY: tuple[type[Exception], ...] = (
     exceptions.ConnectionLoss,
     exceptions.SessionExpiredError,
@@ -38,7 +43,7 @@ NO_REPLY: tuple[type[Exception], ...] = (
     HandlerTimeout,
 )
 
-# What a rolled-back transaction answers for the operations that were not the cause.
+# The results that a rolled-back transaction gives for the operations that did not cause the rollback.
 _CONSEQUENCES = (exceptions.RolledBackError, exceptions.RuntimeInconsistency)
 
 # Answers that only the server's configuration or our own can change, so that trying again is pointless.
@@ -54,24 +59,24 @@ _POLICY_MESSAGES: dict[type[Exception], str] = {
 }
 _policy_listeners: list[Callable[[ServerPolicyError], None]] = []
 
-# A server drops the connection of who sends it a packet over jute.maxbuffer (1 MiB less one byte), which
-# looks like a lost connection. So sizes are checked before sending; 32 KiB are left for paths, the
-# transaction's other operations and their access lists.
+# A server drops the connection of a client that sends a packet larger than jute.maxbuffer (1 MiB minus one
+# byte). That looks like any lost connection, so sizes are checked before sending. 32 KiB are reserved for
+# paths, the transaction's other operations and their access lists.
 MAX_ZNODE_BYTES = 1_048_575 - 32_768
 
-# Seconds that one step (a read, a write, a transaction) may take, waiting for a lost connection included:
-# over the second or two in which an ensemble elects a new leader; under a user's patience of ten seconds.
+# The timeout for one read, write or transaction, including any wait for a reconnection. It is longer than
+# ZooKeeper's leader election (a second or two) and shorter than the ten seconds that a user will wait.
 STEP_S = 3.0
-# How long we wait for ZooKeeper at the start: a person hears of it within ten seconds.
+# The timeout for the first connection, chosen so that a user sees the error within ten seconds.
 CONNECT_DEADLINE_S = 7.0
-# kazoo's own reconnecting goes on for as long as its client is open; between tries it waits at most this.
+# kazoo keeps reconnecting while its client is open. This is the longest pause between two attempts.
 _RECONNECT_DELAY_S = 0.3
-# Orderly closing asks the server to end the session; without a reply, we don't wait longer than this.
+# How long a clean shutdown waits for the server to confirm the end of the session.
 _CLOSE_DEADLINE_S = 3.0
 
 
 class Deadline:
-    """A moment until which one may wait (monotonic clock)."""
+    """A point in time, ``seconds`` from now on the monotonic clock, at which waiting must stop."""
 
     def __init__(self, seconds: float) -> None:
         self._at = time.monotonic() + seconds
@@ -83,11 +88,17 @@ class Deadline:
 
     @property
     def passed(self) -> bool:
+        """Whether no time is left."""
         return self.left_s == 0.0
 
 
 class TransactionFailed(Exception):
-    """A transaction was rolled back as a whole; ``cause`` is the answer to its operation ``index``."""
+    """A transaction was rolled back, so none of its operations took effect.
+
+    Attributes:
+        index: The position of the operation that caused the rollback.
+        cause: That operation's error.
+    """
 
     def __init__(self, index: int, cause: Exception) -> None:
         super().__init__(f"operation {index}: {cause!r}")
@@ -103,13 +114,20 @@ def connect(
     deadline_s: float = CONNECT_DEADLINE_S,
     **security_options: Any,
 ) -> Any:
-    """A connected kazoo client on the eventlet handler, with a session of ``session_timeout_s`` seconds.
+    """Open a session and return a connected kazoo client that uses the eventlet handler.
 
-    kazoo's default threading handler drops sessions under eventlet, so clients are made only here.
-    ``security_options`` are KazooClient's arguments for logins, the default access list, TLS and SASL.
+    Create all clients with this function, because kazoo's default threading handler loses sessions under
+    eventlet.
+
+    Args:
+        hosts: The servers, as ``host:port`` pairs separated by commas.
+        chroot: The znode that the client sees as ``/``.
+        session_timeout_s: The session timeout to request. The server may grant a different one.
+        deadline_s: How long to try to connect.
+        **security_options: KazooClient's arguments for logins, the default access list, TLS and SASL.
 
     Raises:
-        Unreachable: no reply within ``deadline_s`` seconds, or no host's name is known.
+        Unreachable: No server replied in time, or none of the host names could be resolved.
     """
     deadline = Deadline(deadline_s)
     _check_names(hosts, deadline)
@@ -125,7 +143,7 @@ def connect(
     )
     try:
         client.start_async()
-        wait_connected(client, deadline)  # one that is lost at once comes again
+        wait_connected(client, deadline)  # also waits out a connection that is lost at once
     finally:
         if not client.connected:  # also when the waiting thread is killed
             disconnect(client)
@@ -143,10 +161,10 @@ def is_own_client(client: KazooClient) -> bool:
 
 
 def disconnect(client: KazooClient) -> None:
-    """End the session in an orderly way if a server answers, and in any case return within a few seconds.
+    """End the session, cleanly if a server replies. Always return within a few seconds.
 
-    Without a reply, kazoo's loop goes on until it notices, at most a session timeout, and is then tidied
-    up in the background. Interrupting it instead would leave its descriptors open.
+    Without a reply, kazoo's connection loop runs on for at most one session timeout and is then cleaned up
+    in the background. Interrupting the loop would leak its file descriptors.
     """
     closing = eventlet.spawn(_close, client)
     with eventlet.Timeout(_CLOSE_DEADLINE_S, False):
@@ -155,7 +173,7 @@ def disconnect(client: KazooClient) -> None:
 
 @contextmanager
 def session(hosts: str, **options: Any) -> Iterator[Any]:
-    """A client as from :func:`connect`, until the block ends."""
+    """Yield a client from :func:`connect`, and disconnect it when the block ends."""
     client = connect(hosts, **options)
     try:
         yield client
@@ -172,7 +190,11 @@ def _close(client: KazooClient) -> None:
 
 
 def _check_names(hosts: str, deadline: Deadline) -> None:
-    """Return if one of them is known. Raises Unreachable: at once if none is."""
+    """Check that at least one host name resolves.
+
+    Raises:
+        Unreachable: No name is known, or DNS did not respond before the deadline.
+    """
     names = sorted({split(server)[0] for server in hosts.split(",")})
     with eventlet.Timeout(deadline.left_s, False):
         if any(map(addresses, names)):
@@ -183,9 +205,12 @@ def _check_names(hosts: str, deadline: Deadline) -> None:
 
 
 def wait(result: Any, deadline: Deadline) -> Any:
-    """The value of kazoo's asynchronous ``result``; its own errors, or one of NO_REPLY at the deadline.
+    """Wait for one of kazoo's asynchronous results and return its value, or raise its error.
 
-    Raises Unreadable where an access list keeps us out, and ServerPolicyError for SASL or a quota.
+    Raises:
+        Unreadable: An access list denies the request.
+        ServerPolicyError: The server requires SASL, or a quota is full.
+        Exception: One of :data:`NO_REPLY` if the connection is lost or the deadline passes.
     """
     try:
         return result.get(timeout=deadline.left_s)
@@ -216,12 +241,21 @@ def _report_policy_error(cause: Exception) -> ServerPolicyError:
 
 
 def commit(transaction: Any, deadline: Deadline) -> list[Any]:
-    """Commit and wait. Raises TransactionFailed with the first operation that failed, or one of NO_REPLY."""
+    """Commit a kazoo transaction and return the results of its operations.
+
+    Raises:
+        TransactionFailed: The transaction was rolled back.
+        Exception: One of :data:`NO_REPLY`. The transaction may still take effect.
+    """
     return committed(wait(transaction.commit_async(), deadline))
 
 
 def committed(results: list[Any]) -> list[Any]:
-    """``results`` of a transaction that went through; raises TransactionFailed if it was rolled back."""
+    """Return a transaction's ``results`` unchanged if it succeeded.
+
+    Raises:
+        TransactionFailed: The transaction was rolled back.
+    """
     failed = [index for index, result in enumerate(results) if isinstance(result, Exception)]
     if failed:
         causes = [index for index in failed if not isinstance(results[index], _CONSEQUENCES)]
@@ -233,9 +267,13 @@ def committed(results: list[Any]) -> list[Any]:
 
 
 def get(client: KazooClient, path: str, deadline: Deadline, watch: Any = None) -> tuple[bytes, Any] | None:
-    """A znode's bytes and stat, or None where there is none. Raises one of NO_REPLY.
+    """Return a znode's data and stat, or None if the znode does not exist.
 
-    With ``watch``, a one-shot callback is left for the next change; none is left where there is no node.
+    ``watch`` is called once, at the znode's next change. No watch is set if the znode does not exist.
+
+    Raises:
+        Unreadable: An access list denies the read.
+        Exception: One of :data:`NO_REPLY`.
     """
     try:
         data, stat = wait(client.get_async(path, watch=watch), deadline)
@@ -249,10 +287,13 @@ def get(client: KazooClient, path: str, deadline: Deadline, watch: Any = None) -
 def get_all(
     client: KazooClient, paths: Sequence[str], deadline: Deadline, watch: Any = None
 ) -> list[tuple[bytes, Any] | None]:
-    """As :func:`get`, of many znodes, all asked at once; None for what we may not read, too."""
-    asked = [client.get_async(path, watch=watch) for path in paths]
+    """Read many znodes with pipelined requests, and return for each what :func:`get` would.
+
+    A znode whose access list denies the read gives None instead of an error.
+    """
+    requests = [client.get_async(path, watch=watch) for path in paths]
     found: list[tuple[bytes, Any] | None] = []
-    for result in asked:
+    for result in requests:
         found.append(None)
         with suppress(NoNodeError, Unreadable):
             found[-1] = wait(result, deadline)
@@ -260,20 +301,20 @@ def get_all(
 
 
 def names_below(client: KazooClient, path: str, deadline: Deadline) -> list[str]:
-    """A znode's children; none where there is no such znode. Raises one of NO_REPLY."""
+    """Return the names of a znode's children, or an empty list if the znode does not exist."""
     with suppress(NoNodeError):
         return list(wait(client.get_children_async(path), deadline))
     return []
 
 
 def subtree(client: KazooClient, roots: Sequence[str], deadline: Deadline) -> list[str]:
-    """Those of ``roots`` that are there, and all below them, the deepest first. Raises one of NO_REPLY."""
+    """Return the paths of the existing ``roots`` and of all their descendants, deepest first."""
     found: list[str] = []
     level = list(roots)
     while level:
-        asked = [(path, client.get_children_async(path)) for path in level]
+        requests = [(path, client.get_children_async(path)) for path in level]
         level = []
-        for path, result in asked:
+        for path, result in requests:
             with suppress(NoNodeError):
                 level += [f"{path}/{name}" for name in wait(result, deadline)]
                 found.append(path)
@@ -281,7 +322,11 @@ def subtree(client: KazooClient, roots: Sequence[str], deadline: Deadline) -> li
 
 
 def ensure(client: KazooClient, paths: tuple[str, ...], deadline: Deadline) -> None:
-    """Create the persistent znodes that are missing, with their parents. Raises Unreachable."""
+    """Create the persistent znodes that are missing, together with their parents.
+
+    Raises:
+        Unreachable: No reply arrived before the deadline.
+    """
 
     def create() -> None:
         for path in paths:
@@ -295,18 +340,18 @@ def ensure(client: KazooClient, paths: tuple[str, ...], deadline: Deadline) -> N
 
 
 def session_timeout_s(client: KazooClient) -> float:
-    """After so long a silence the server ends the session: what was asked for, or its own limit."""
+    """Return the session timeout that the server granted, which may differ from the requested one."""
     return float(client._session_timeout / 1000)  # noqa: SLF001
 
 
 def session_id(client: KazooClient) -> int | None:
-    """The session's number, as a znode's ``ephemeralOwner`` has it; None while not connected."""
+    """Return the session's id, as in a znode's ``ephemeralOwner``, or None while disconnected."""
     known = client.client_id
     return int(known[0]) if known else None
 
 
 def wait_connected(client: KazooClient, deadline: Deadline) -> bool:
-    """Wait until the client is connected, or the deadline; says whether it is."""
+    """Wait until the client is connected or the deadline passes. Return whether it is connected."""
     while not client.connected and not deadline.passed:
         # The event that start_async() returned: kazoo sets it whenever it is connected.
         client._live.wait(min(deadline.left_s, 1.0))  # noqa: SLF001
@@ -314,9 +359,12 @@ def wait_connected(client: KazooClient, deadline: Deadline) -> bool:
 
 
 def insist(client: KazooClient, action: Callable[[], Result], deadline: Deadline) -> Result:
-    """Call ``action`` until it gets a reply: its result. Raises one of NO_REPLY at the deadline.
+    """Call ``action`` until it gets a reply from ZooKeeper, and return its result.
 
-    It must be harmless to do it twice: what got no reply may have happened.
+    ``action`` must be idempotent, because an attempt that got no reply may have taken effect.
+
+    Raises:
+        Exception: One of :data:`NO_REPLY` if the deadline passes.
     """
     while True:
         try:
@@ -327,9 +375,15 @@ def insist(client: KazooClient, action: Callable[[], Result], deadline: Deadline
 
 
 def check_size(payload: bytes, what: str) -> None:
-    """Raise Refused if ``payload`` doesn't fit into a znode; nothing has been sent then.
+    """Check that a payload fits into a znode, before anything is sent.
 
-    Raises TypeError if ``payload`` is not bytes.
+    Args:
+        payload: The data to be written.
+        what: Names the payload in the error message.
+
+    Raises:
+        Refused: The payload is larger than ``MAX_ZNODE_BYTES``.
+        TypeError: The payload is not bytes.
     """
     if not isinstance(payload, (bytes, bytearray, memoryview)):
         raise TypeError(f"{what} must be bytes, not {type(payload).__name__}: serialize it first")
@@ -339,24 +393,33 @@ def check_size(payload: bytes, what: str) -> None:
 
 
 def jittered(seconds: float) -> float:
-    """``seconds`` give or take a quarter, so that safety nets of many processes don't fall in step."""
+    """Return ``seconds`` varied randomly by up to 25%, so that many processes' timers do not align."""
     return seconds * random.uniform(0.75, 1.25)
 
 
 def delete_all(
     client: KazooClient, doomed: Sequence[str], deadline: Deadline, in_the_way: Sequence[str] = ()
 ) -> None:
-    """Delete these znodes, in this order; those that are gone are fine.
+    """Delete znodes in the given order, ignoring those that do not exist.
 
-    In one transaction, which the servers write down once. Where that fails each by itself, all asked at once,
-    and before them what is rarely there and ``in_the_way`` then.
-    Raises one of NO_REPLY, or NotEmptyError where somebody has added to one.
+    The first attempt uses one transaction, which costs the servers a single log write. If it fails, the
+    znodes are deleted with separate, pipelined requests.
+
+    Args:
+        client: The client that sends the requests.
+        doomed: The paths to delete, children before their parents.
+        deadline: Limits both attempts together.
+        in_the_way: Paths that rarely exist but would block a deletion. The second attempt deletes them first.
+
+    Raises:
+        NotEmptyError: Another client has added a child to one of the znodes.
+        Exception: One of :data:`NO_REPLY`.
     """
-    together = client.transaction()
+    transaction = client.transaction()
     for path in doomed:
-        together.delete(path)
+        transaction.delete(path)
     with suppress(TransactionFailed):
-        commit(together, deadline)
+        commit(transaction, deadline)
         return
     for result in [client.delete_async(path) for path in (*in_the_way, *doomed)]:
         with suppress(NoNodeError):

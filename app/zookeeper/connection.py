@@ -1,25 +1,31 @@
-"""kazoo's connection: its request numbers never start again, no request waits for another, and it is quicker.
+"""This module adapts kazoo's connection to make it faster and to work around five problems.
 
-kazoo 2.11 counts its requests (xid) from 1 on every new connection of a session, and matches replies by
-nothing else. After a session has moved to another server, ZooKeeper may deliver there the reply to a request
-of the *old* connection (ZOOKEEPER-2684). Seen here under paused and partitioned servers: usually the numbers
-then differ, kazoo raises RuntimeError, and the client is dead for good; if they happened to be equal, an old
-answer would pass for a new one. The Java client never counts again, and neither do we: a reply to no request
-of this connection breaks it, and what is pending is unknown, as after any lost connection.
+Request numbers. kazoo 2.11 numbers its requests (xid) from 1 on every new connection of a session, and
+matches replies by that number alone. After a session has moved to another server, ZooKeeper may deliver a
+reply to a request of the old connection (ZOOKEEPER-2684). This was observed with paused and partitioned
+servers. Usually the numbers differ, so kazoo raises RuntimeError and the client never recovers. If they
+were equal, the old reply would be taken for the new one. Like the Java client, this module never restarts
+the numbering. An unexpected reply drops the connection, and the pending requests have an unknown outcome,
+as after any lost connection.
 
-kazoo wakes its own loop with one byte for each request, through a pair of sockets that holds some 280.
-A thread that finds it full waits, and a second one gets an error (eventlet allows one), which kazoo
-swallows: the request stays queued without its byte. From then on every request is sent only when the next one
-comes, and sessions look alive while nothing is answered. Seen here with 300 requests at once. So our bell
-never waits, and the loop rings for itself while requests are left.
+Lost wake-ups. kazoo wakes its loop by writing one byte for each request to a socket pair that holds about
+280 of them. A thread that finds it full waits. A second thread gets an error, because eventlet allows only
+one waiting writer. kazoo ignores that error, so the request stays queued without its byte. From then on,
+each request is sent only when the next one arrives, and the session looks alive while responses stall.
+This was observed with 300 concurrent requests. Here the write never blocks, and the loop wakes itself
+while requests are queued.
 
-kazoo looks for a silent server only while it sends nothing itself: who goes on asking stays "connected" when
-the session is long over, and a deposed master says that it leads. We count from the first question.
+Silent servers. kazoo detects a silent server only while it sends nothing itself. A client that keeps
+sending requests stays "connected" long after its session has expired, so a deposed master still claims to
+be the master. Here the timeout runs from the first unanswered request.
 
-kazoo looks up its servers' names before each round, in a call that blocks, for a minute where DNS is silent:
-ours lets the others go on. Each name is asked for in a thread of its own, one at a time: eventlet's few
-threads are the disks'. The same name, asked for meanwhile or a moment later, gets the same answer. And kazoo
-forgets how long the server lets the session live, which may be longer or shorter than was asked.
+Blocking DNS. kazoo resolves the servers' names before each round of connection attempts, in a call that
+blocks for a minute if DNS is silent. Here other green threads keep running. Each name is resolved in a
+dedicated thread, one lookup at a time, because eventlet's small thread pool is needed for disk access.
+Lookups of the same name at the same time or shortly afterwards share the result.
+
+Session timeout. kazoo forgets the timeout that the server granted, which may be longer or shorter than the
+requested one. Here the granted timeout is stored in the client.
 """
 
 import logging
@@ -45,37 +51,39 @@ from app.settings import zk_auth
 
 log = logging.getLogger(__name__)
 
-_select: Any = patcher.original("select")  # a look that doesn't wait needs no hub
+_select: Any = patcher.original("select")  # a non-blocking poll needs no event loop
 
 _Ready = tuple[list[Any], list[Any], list[Any]]
 
-# Then kazoo's loop looks whether it shall end: who closes a client waits for that for ten seconds. The next
-# round waits for the same answers.
+# The timeout for resolving names. Afterwards kazoo's loop checks whether it should stop, which a closing
+# client waits ten seconds for. The next round waits for the same lookups.
 _NAMES_S = 5.0
-# A machine that lives accepts at once. For one that is dead kazoo would wait until the session is over.
+# A live machine accepts a connection at once. kazoo would wait for a dead one until the session expired.
 _DIAL_S = _RETRY_S = 1.0
-# An answer serves this long: connecting asks twice, and who was refused soon asks again.
+# How long a DNS result is reused. Connecting resolves a name twice, and a refused client soon tries again.
 _FRESH_S = 1.0
 
 _answers: dict[str, Future[list[str]]] = {}
 
 
 class Handler(SequentialEventletHandler):  # type: ignore[misc] # kazoo has no annotations
-    """kazoo's eventlet handler, with a ``select`` that is quick, and tells of no socket that isn't ready.
+    """kazoo's eventlet handler, with a faster ``select`` that reports only sockets that are ready.
 
-    kazoo asks it for one socket before every part of every packet; its own yields before, waits in the hub,
-    and yields after, which doubles the time of a call. Here a single socket that is ready costs one look.
-    What is not, and the two that a session idles on, wait in the hub: so every packet still lets the other
-    green threads run.
+    kazoo calls ``select`` on one socket before every part of every packet. The original yields, waits in
+    the event loop (eventlet's hub) and yields again, which doubles the time of a request. Here a single
+    socket that is ready costs one poll. A socket that is not ready still waits in the hub, as do the two
+    sockets of an idle session. Every packet therefore still lets other green threads run.
 
-    eventlet's ``select`` of two sockets that become ready at once wakes its caller twice, the second time out
-    of whatever it waits for by then. Seen here: kazoo was waiting for the rest of a long reply, was told of
-    the other socket, found nothing to read, and dropped a sound connection (EAGAIN).
+    If two sockets become ready together, eventlet's ``select`` wakes its caller twice. The second wake-up
+    interrupts whatever the caller is waiting for by then. This was observed while kazoo waited for the
+    rest of a long reply: it was woken for the other socket, found nothing to read (EAGAIN), and dropped a
+    healthy connection.
     """
 
     def select(
         self, rlist: list[Any], wlist: list[Any], xlist: list[Any], timeout: float | None = None
     ) -> _Ready:
+        """Wait for a socket to become ready, and return (readable, writable, []). ``xlist`` is ignored."""
         deadline = time.monotonic() + (math.inf if timeout is None else timeout)
         if len(rlist) + len(wlist) == 1 and any(ready := _look(rlist, wlist)):
             return ready
@@ -86,26 +94,30 @@ class Handler(SequentialEventletHandler):  # type: ignore[misc] # kazoo has no a
 
     @staticmethod
     def sleep_func(wait: float) -> None:
-        """Between two tries a DataWatch would pause for up to a minute, and hold up all other watches."""
+        """Sleep between two retries, for at most a second.
+
+        Otherwise a DataWatch could pause for up to a minute and delay all other watches.
+        """
         sleep(min(wait, _RETRY_S))
 
     def create_connection(self, *args: Any, timeout: float, **options: Any) -> Any:
+        """Connect to a server, with a timeout of at most a second."""
         return super().create_connection(*args, timeout=min(timeout, _DIAL_S), **options)
 
 
 def _look(rlist: list[Any], wlist: list[Any]) -> _Ready:
-    """What is ready now."""
-    look = _select.poll()
+    """Return the sockets that are ready now, without waiting."""
+    poller = _select.poll()
     for sock in rlist:
-        look.register(sock, _select.POLLIN)
+        poller.register(sock, _select.POLLIN)
     for sock in wlist:
-        look.register(sock, _select.POLLOUT)
-    ready = {number for number, _ in look.poll(0)}
+        poller.register(sock, _select.POLLOUT)
+    ready = {number for number, _ in poller.poll(0)}
     return [s for s in rlist if s.fileno() in ready], [s for s in wlist if s.fileno() in ready], []
 
 
 def _wait(rlist: list[Any], wlist: list[Any], seconds: float) -> None:
-    """Let others run until one of them may be ready; wakes its caller once, however many are."""
+    """Yield to other green threads until a socket may be ready. The caller is woken exactly once."""
     hub, caller, waiting = hubs.get_hub(), getcurrent(), True
 
     def wake(_: int | None = None) -> None:
@@ -128,14 +140,14 @@ def _wait(rlist: list[Any], wlist: list[Any], seconds: float) -> None:
 
 
 class _Bell:
-    """The writing end of kazoo's wake-up pipe: a full one has been rung enough."""
+    """The writing end of kazoo's wake-up socket pair. If it is full, a wake-up is already pending."""
 
     def __init__(self, sock: Any) -> None:
         self._sock = sock
 
     def send(self, data: bytes) -> None:
         with suppress(BlockingIOError):
-            self._sock.fd.send(data)  # of a green socket: the one beneath, which never waits
+            self._sock.fd.send(data)  # fd is the underlying non-blocking socket
 
     def close(self) -> None:
         self._sock.close()
@@ -145,7 +157,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
     _number = 0
     _bell: _Bell | None = None
     _known: Sequence[tuple[str, str, int]] = ()
-    _asked_at = math.inf  # when the first request was sent since we last heard anything
+    _asked_at = math.inf  # when the oldest request since the last reply was sent
 
     @property
     def _write_sock(self) -> _Bell | None:
@@ -176,7 +188,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
         with Timeout(_RETRY_S if self._known else _NAMES_S, False):
             for host, port in self.client.hosts:
                 found += [(host, address, port) for address in addresses(host)]
-        self._known = found or self._known  # one node may take a server and the only DNS with it
+        self._known = found or self._known  # one failed node may take down a server and DNS
         return random.sample(self._known, len(self._known))
 
     def _connect(self, host: str, hostip: str, port: int) -> tuple[float, float]:
@@ -188,7 +200,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
     def _invoke(self, timeout: float, request: Any, xid: int | None = None) -> Any:
         try:
             return super()._invoke(timeout, request, xid)
-        except RuntimeError as error:  # in the place of the answer to our login
+        except RuntimeError as error:  # a stale reply came instead of the reply to our login
             raise ConnectionDropped("reply to a request of an earlier connection") from error
 
     @property
@@ -197,7 +209,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
 
     @_xid.setter
     def _xid(self, number: int | None) -> None:
-        if number:  # None and 0 are kazoo's "start again"
+        if number:  # kazoo assigns None or 0 to restart the numbering
             self._number = number
 
     def _read_response(self, header: Any, buffer: Any, offset: int) -> Any:
@@ -209,7 +221,7 @@ class _Connection(ConnectionHandler):  # type: ignore[misc] # kazoo has no annot
 
 
 def client_of(hosts: str, **options: Any) -> Any:
-    """A KazooClient, not yet started, that counts its requests as it should; ``options`` are kazoo's."""
+    """Return an unstarted KazooClient that uses this module's connection. ``options`` go to kazoo."""
     client = KazooClient(hosts, **(access() | options))
     retry, sasl_options = client._conn_retry.copy(), client._connection.sasl_options  # noqa: SLF001
     client._connection = _Connection(client, retry, logger=client.logger, sasl_options=sasl_options)  # noqa: SLF001
@@ -217,29 +229,33 @@ def client_of(hosts: str, **options: Any) -> Any:
 
 
 def access(environ: Mapping[str, str] = os.environ) -> dict[str, Any]:
-    """The options that every KazooClient is made with. Raises BadSettingError.
+    """Return the KazooClient options for the login in ``ZK_AUTH``, or no options if it is not set.
 
-    ZooKeeper checks the access list of each znode, and a new one inherits none. So every client that knows
-    ``ZK_AUTH`` gives what it creates to those who do (ZooKeeper Programmer's Guide, "access control using
-    ACLs"). What was created before it was set stays open: begin with servers that are empty.
+    ZooKeeper checks each znode's own access list, and a new znode does not inherit one. So a client with
+    ``ZK_AUTH`` restricts every znode that it creates to that login (ZooKeeper Programmer's Guide, "access
+    control using ACLs"). Znodes created before the variable was set stay open, so begin with empty
+    servers.
+
+    Raises:
+        BadSettingError: ``ZK_AUTH`` is invalid.
     """
     auth = zk_auth(environ)
     return {"auth_data": [("digest", auth)], "default_acl": CREATOR_ALL_ACL} if auth else {}
 
 
-# --- where a name leads, asked so that nobody else waits --------------------------------------------------
+# --- name resolution that does not block other green threads ---
 
 
 def addresses(name: str) -> list[str]:
-    """The IP addresses of ``name``; none if it is unknown. Other green threads go on meanwhile."""
+    """Return the IP addresses of a host, or an empty list if it is unknown. Other green threads run on."""
     with suppress(OSError, UnicodeError):
-        return _look_up(name, socket.AI_NUMERICHOST)  # it is one: nobody has to be asked
+        return _look_up(name, socket.AI_NUMERICHOST)  # a numeric address needs no DNS
     answer = _answers.get(name)
     if answer is None:
         answer = _answers[name] = Future()
         try:
             threading.Thread(target=_ask, args=(name, answer), daemon=True).start()
-        except RuntimeError:  # there is no room for one now
+        except RuntimeError:  # no thread can be started now
             del _answers[name]
             raise
     reading, writing = socket.socketpair()
@@ -252,7 +268,7 @@ def addresses(name: str) -> list[str]:
 def _ask(name: str, answer: Future[list[str]]) -> None:
     try:
         answer.set_result(_look_up(name))
-    except (OSError, UnicodeError):  # the second one: no name can be like that
+    except (OSError, UnicodeError):  # UnicodeError: not a valid host name
         answer.set_result([])
     time.sleep(_FRESH_S)
     _answers.pop(name, None)  # two threads may have asked at once
@@ -264,21 +280,26 @@ def _look_up(name: str, flags: int = 0) -> list[str]:
 
 
 class Silence:
-    """For how long a client has been without a connection; kazoo says so a while after it was lost."""
+    """Measures how long a client has been disconnected.
+
+    The time starts when kazoo reports the loss, which is a while after the connection was really lost.
+    """
 
     def __init__(self, client: KazooClient) -> None:
         self._client = client
         self._since: float | None = None
 
     def start(self) -> None:
+        """Start listening to the client's connection state."""
         self._client.add_listener(self._on_state)
 
     def stop(self) -> None:
+        """Stop listening to the client's connection state."""
         self._client.remove_listener(self._on_state)
 
     @property
     def seconds(self) -> float:
-        """Since the connection was lost; 0 while it is there."""
+        """The seconds since the connection was lost, or 0 while the client is connected."""
         return 0.0 if self._since is None else time.monotonic() - self._since
 
     def _on_state(self, state: str) -> None:

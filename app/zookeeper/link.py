@@ -1,12 +1,15 @@
-"""A loopback link to ZooKeeper that can be cut, slowed, taken down and healed; no root needed.
+"""This module provides a loopback proxy to ZooKeeper that injects network faults without root access.
 
-A participant connects to ``link.hosts`` instead of the servers, and its bytes pass through here. What it
-then sees is what a network does: while a link is *cut*, nothing passes, new connections hang, and what was
-under way is delivered after healing, as TCP would, even if its sender has given up by then: so a request may
-arrive late. A *down* link is a machine that has died: its connections break and new ones end at once. The
-server ends the session only after its timeout, in either case.
+A participant connects to ``link.hosts`` instead of the servers, and sees the faults of a real network:
 
-All of it runs in green threads of the caller's process (eventlet, no monkey patching).
+- A *cut* link is a network partition. Nothing passes, and new connections hang. As in TCP, data in flight
+  is delivered after healing, even if its sender has given up. A request may therefore arrive late.
+- A *slow* link delays all data.
+- A *down* link is a machine that has died. Its connections break, and new ones are closed at once.
+
+Whether a link is cut or down, the server ends the session only after the session timeout.
+
+The proxy runs in green threads of the caller's process (eventlet, without monkey patching).
 """
 
 import time
@@ -22,19 +25,26 @@ from app.zookeeper.connection import addresses
 
 # One read from a socket; a ZooKeeper packet is at most 1 MiB and usually far below this.
 _CHUNK_BYTES = 65536
-# How many chunks one direction holds back while cut, before the sender feels it: 4 MiB, like a socket buffer.
+# How many chunks one direction buffers while cut before the sender blocks: 4 MiB, like a socket buffer.
 _HELD_CHUNKS = 64
-# A server on the other side that doesn't accept in this time is as good as down; the client tries the next.
+# A server that does not accept in this time counts as down, and the client tries the next one.
 _DIAL_TIMEOUT_S = 5.0
-# Between two tries to accept a connection.
+# The pause after a failed attempt to accept a connection.
 _PAUSE_S = 0.05
 
 
 class Link:
-    """One participant's way to every ZooKeeper server."""
+    """A proxy between one participant and all ZooKeeper servers.
+
+    Args:
+        upstream: The servers' connection string.
+
+    Attributes:
+        hosts: The connection string for the participant, with one loopback port for each server.
+    """
 
     def __init__(self, upstream: str) -> None:
-        self._requests, self._replies = threading.Event(), threading.Event()  # set while they pass
+        self._requests, self._replies = threading.Event(), threading.Event()  # set while data may pass
         self.heal()
         self._sockets: set[Any] = set()
         self._threads = eventlet.GreenPool(size=10_000)
@@ -43,11 +53,16 @@ class Link:
             listener = eventlet.listen(("127.0.0.1", 0))
             self._listeners.append(listener)
             self._threads.spawn_n(self._accept, listener, split(server))
-        # As the participant must use them: one loopback port for each server.
         self.hosts = ",".join(f"127.0.0.1:{listener.getsockname()[1]}" for listener in self._listeners)
 
     def cut(self, *, requests: bool = True, replies: bool = True) -> None:
-        """Let nothing pass. With ``requests=False`` only the answers are held back: the nastier half."""
+        """Hold back traffic until :meth:`heal` is called.
+
+        Args:
+            requests: Whether to hold back data to the servers. With False, requests take effect but the
+                client gets no reply, which is the harder case.
+            replies: Whether to hold back data from the servers.
+        """
         if requests:
             self._requests.clear()
         if replies:
@@ -58,24 +73,24 @@ class Link:
         self._delay_s = delay_s
 
     def down(self) -> None:
-        """The participant's machine dies: connections break at once, and nothing said so to the server."""
+        """Break all connections, as if the participant's machine had died without ending its session."""
         self._down = True
         self.cut()
         for sock in self._sockets:
-            with suppress(OSError):  # a closed one objects; who reads or writes it wakes
+            with suppress(OSError):  # raised if already closed; shutdown wakes readers and writers
                 sock.shutdown(socket.SHUT_RDWR)
 
-    crash = down  # as one says of an actor
+    crash = down  # the name that actors use for this fault
 
     def heal(self) -> None:
-        """Up, quick and whole again."""
+        """Undo every fault: bring the link up, remove the delay, and let traffic pass."""
         self._down = False
         self._delay_s = 0.0
         self._requests.set()
         self._replies.set()
 
     def close(self) -> None:
-        """End for good: no port, socket or green thread is left."""
+        """Close the link permanently, and release its ports, sockets and green threads."""
         self.down()
         for thread in list(self._threads.coroutines_running):
             eventlet.kill(thread)
@@ -96,27 +111,28 @@ class Link:
                 self._threads.spawn_n(self._carry, client, server)
 
     def _carry(self, client: Any, server: tuple[str, int]) -> None:
-        """One connection, from its first byte to its end. Only here are its sockets closed.
+        """Relay one connection until it ends, and then close its sockets.
 
-        eventlet doesn't notice that a descriptor is closed under a green thread that waits for it, and would
-        hand that thread the next connection's bytes. So others only break a connection, which wakes both.
+        eventlet does not notice when a descriptor is closed while a green thread waits for it, and would
+        give that thread the data of the next connection. Faults therefore only shut a connection down,
+        which wakes its readers and writers, and leave the closing to this method.
         """
         requests: Any = queue.LightQueue(_HELD_CHUNKS)
         replies: Any = queue.LightQueue(_HELD_CHUNKS)
         reader = self._threads.spawn(self._read, client, requests)
-        _pass(self._requests)  # while cut, the connection hangs as it does when its first packet is lost
-        # A client that has given up meanwhile has never reached the server.
+        _pass(self._requests)  # while cut, the connection hangs as if its first packet were lost
+        # If the client has given up in the meantime, the server never sees the connection.
         upstream = None if reader.dead else _dial(server)
         if upstream is not None:
             self._sockets.add(upstream)
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            others = [
+            threads = [
                 self._threads.spawn(self._write, requests, upstream, self._requests),
                 self._threads.spawn(self._read, upstream, replies),
                 self._threads.spawn(self._write, replies, client, self._replies),
             ]
-            for other in others:
-                other.wait()
+            for thread in threads:
+                thread.wait()
             self._sockets.discard(upstream)
             upstream.close()
         reader.kill()
@@ -124,7 +140,7 @@ class Link:
         client.close()
 
     def _read(self, source: Any, held: Any) -> None:
-        """Take bytes in on one side; what waits for the gate or the delay is held, up to a limit."""
+        """Read chunks from ``source`` into the bounded queue ``held``, each with the time when it is due."""
         chunk = b"-"
         while chunk:
             try:
@@ -134,7 +150,7 @@ class Link:
             held.put((time.monotonic() + self._delay_s, chunk))
 
     def _write(self, held: Any, sink: Any, may_pass: Any) -> None:
-        """Let bytes out on the other side, in order, ``delay_s`` after they came, and none while cut."""
+        """Send the queued chunks to ``sink`` in order, each when it is due and the link is not cut."""
         broken = False
         while True:
             due, chunk = held.get()
@@ -147,19 +163,19 @@ class Link:
                 try:
                     sink.sendall(chunk)
                 except OSError:
-                    broken = True  # go on emptying, so that the reader comes to its end
+                    broken = True  # keep draining the queue, so that the reader can finish
         with suppress(OSError):
             sink.shutdown(socket.SHUT_WR)
 
 
 def _pass(may_pass: Any) -> None:
-    """Wait while it is cut: also if it is cut again before we go on."""
+    """Wait until the link is not cut. The loop handles a link that is cut again before this thread runs."""
     while not may_pass.is_set():
         may_pass.wait()
 
 
 def _dial(server: tuple[str, int]) -> Any | None:
-    """A connection to the server, or None where no server accepts: the client then tries the next one."""
+    """Connect to a server. Return None if it does not accept, so that the client tries the next server."""
     host, port = server
     for address in addresses(host):
         with suppress(OSError):

@@ -1,6 +1,6 @@
-"""Every znode path, in one place. No other module builds one.
+"""This module defines every znode path. No other module builds one.
 
-A demo's run lives under ``/demos/<run>`` (as its client's chroot), where all the paths below stand again.
+A demo's run uses ``/demos/<run>`` as its chroot, and the same paths exist again below that znode.
 """
 
 import re
@@ -20,19 +20,25 @@ DEMOS = "/demos"
 OWNER = "/owner"
 CAST = "/cast"
 
-# Created by the first participant and never deleted: a ChildrenWatch on a missing path ends at once.
+# The first participant creates these. They are never deleted, because a ChildrenWatch on a missing path
+# stops.
 ROOTS = (NODES, ELECTION, HOSTS, OBJECTS, JOBS, BOARD, ENDED, HISTORY)
 
-# All that we make at the top; and what is there before us, where everybody may create at first.
+# TOP lists the top-level znodes of this project. SERVERS_OWN lists the znodes that exist on a new server,
+# where any client may initially create children.
 TOP = (*ROOTS, EPOCH, DEMOS, "/config", CONFIG)
 SERVERS_OWN = ("/", "/zookeeper", "/zookeeper/quota")
 
-# One path component: no slash, no "." or "..", nothing that a shell or a file system would mind.
+# One path component: no slash, not "." or "..", and no character that is special to a shell or file system.
 _NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,99}")
 
 
 def checked(name: str) -> str:
-    """``name`` if it can stand as one component of a path and as a file name, else ValueError."""
+    """Return ``name`` if it is valid both as one component of a path and as a file name.
+
+    Raises:
+        ValueError: The name is not valid.
+    """
     if not _NAME.fullmatch(name):
         message = f"{name!r} can't be a name here: letters, digits, '_', '-' and '.', 1 to 100 of them"
         raise ValueError(message)
@@ -40,23 +46,23 @@ def checked(name: str) -> str:
 
 
 def usable(names: Iterable[str]) -> list[str]:
-    """Those of a znode's children that we could have made: what else stands there is left alone."""
+    """Return the child names that this project could have created, so that callers ignore other znodes."""
     return [name for name in names if _NAME.fullmatch(name)]
 
 
 def seat(name: str | None) -> str:
-    """A seat in the election, as ``/election`` lists it. That of None never exists."""
+    """Return the path of the election znode with this name. The path for None never exists."""
     return f"{ELECTION}/{name}"
 
 
 def listed(root: str, name: str) -> str:
-    """A child of ``root`` as ZooKeeper lists it: such a name is not ours, and is not checked."""
+    """Return the path of a child that ZooKeeper listed. The name may be foreign, so it is not validated."""
     return f"{root}/{name}"
 
 
 def _path(template: str) -> Callable[..., str]:
-    """Makes a path of the names, which are checked, and the numbers that it is given."""
-    return lambda *given: template % tuple(checked(one) if isinstance(one, str) else one for one in given)
+    """Return a function that fills the template with names and numbers, and validates the names."""
+    return lambda *parts: template % tuple(checked(part) if isinstance(part, str) else part for part in parts)
 
 
 # Ephemeral: a participant's role, and the configuration version that it has applied.
@@ -72,38 +78,38 @@ replica = _path(f"{OBJECTS}/%s/replica_%d")
 # The id of the quorum object that holds a job's reduced value.
 matrix = _path("%s_matrix")
 
-# A transaction: its payload.
+# A transaction's znode, which holds its payload.
 job = _path(f"{JOBS}/%s")
 backup_ack = _path(f"{JOBS}/%s/backup_ack")
-# The one decision on a transaction.
+# The single decision on a transaction.
 outcome = _path(f"{JOBS}/%s/outcome")
-# How a job is cut into tasks: created once, never computed again.
+# How a job is split into tasks. It is created once and never recomputed.
 plan = _path(f"{JOBS}/%s/plan")
 phase = _path(f"{JOBS}/%s/%s")
-# The attempts at one task: its znode version is the fencing token of the latest.
+# Counts the attempts at one task. Its znode version is the fencing token of the latest attempt.
 task = _path(f"{JOBS}/%s/%s/task_%d")
-# Ephemeral: somebody is at it.
+# Ephemeral: a worker is running the task.
 lock = _path(f"{JOBS}/%s/%s/task_%d/lock")
-# What came of a task.
+# The result of a task.
 done = _path(f"{JOBS}/%s/%s/task_%d/done")
-# What came of a job. Once it exists the payload has been used, and its copies may go.
+# The result of a job. Once it exists, the payload has been used and its copies may be deleted.
 result = _path(f"{JOBS}/%s/result")
-# What is to be done now for a running job. Workers watch the board and nothing else.
+# A running job's entry in the task queue. Workers watch this queue and nothing else.
 board = _path(f"{BOARD}/%s")
 
-# What stays of a transaction that is over and has left /jobs. Asked for by id, and never listed.
+# The record of a finished transaction that has left /jobs. It is read by id and never listed.
 ended = _path(f"{ENDED}/%s")
-# Some of what has ended, in order: a page is listed at once, and there are few pages.
+# One page of finished transactions, in order. A page is listed in one request, and there are few pages.
 history_page = _path(f"{HISTORY}/%08d")
-# The transaction with this number in the order of ends: page, number, id.
+# One finished transaction, given by its page, its number in the order of finishing, and its id.
 history = _path(f"{HISTORY}/%08d/%010d~%s")
 
 # A demo run's own root.
 run = _path(f"{DEMOS}/%s")
-# In a run's root: this worker is invited to take part; below it is its mailbox.
+# In a run's root: the invitation for one worker. The worker's mailbox is below it.
 cast = _path(f"{CAST}/%s")
-# Ephemeral, of the worker's own session: it has come, and this is what it says of its part.
+# Ephemeral, in the worker's own session: the worker has joined the run. It holds the worker's report.
 here = _path(f"{CAST}/%s/here")
 asks = _path(f"{CAST}/%s/asks")
-# One order or question; the answer takes its place.
+# One command or query. The reply overwrites it.
 ask = _path(f"{CAST}/%s/asks/%s")

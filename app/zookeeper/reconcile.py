@@ -1,10 +1,12 @@
-"""Following something in the store: look when a watch says so, when the connection changes, and now and then.
+"""This module keeps local state in step with ZooKeeper by means of reconciliation loops.
 
-Watches are one-shot, and a session may miss some (Hunt et al., USENIX ATC 2010, section 2.1). So nothing here
-relies on them: a follower looks at all of it each time, and a slow jittered timer is the safety
-net. A look without a reply is taken again soon: where the request of an expired session fails after the
-new one is connected, no event follows. No look ends a follower: what it can't make sense of is said once,
-and looked at again when it has changed.
+A loop makes a pass when a watch fires, when the connection state changes, and periodically.
+
+Watches fire only once, and a session may miss some (Hunt et al., USENIX ATC 2010, section 2.1). So no loop
+relies on them: each pass reads the complete state, and a slow timer with jitter covers missed watches. A
+pass that gets no reply is repeated soon, because no event follows if a request of an expired session fails
+after the new session has connected. No error stops a loop. Invalid data is logged once, and is read again
+when it changes.
 """
 
 import logging
@@ -27,51 +29,58 @@ from app.zookeeper import client as zk
 
 log = logging.getLogger(__name__)
 
-# Seconds between two looks of the safety net, give or take a quarter: what a missed watch costs at worst.
+# The period of the timer, before 25% jitter. It limits the delay that a missed watch can cause.
 RECHECK_S = 45.0
-# Seconds after a look that got no reply.
+# The pause after a pass that got no reply.
 RETRY_S = 0.5
-# After one that met an unforeseen error: twice as long each time, up to the safety net's pace.
+# The first pause after an unexpected error. It doubles with each failure, up to the timer's period.
 _TROUBLE_S = 1.0
-# What may pass by itself is looked at again after at most so many times the first pause.
+# The pause after a transient error grows to at most this multiple of the first pause.
 _PATIENCE = 8
-# A lost connection, and a store that has moved on.
+# Routine errors: the connection was lost, or the znodes changed concurrently.
 _ROUTINE = (*zk.NO_REPLY, zk.TransactionFailed, NoNodeError)
-# Among the paths that have changed: any may have. A connection that is lost takes all watches with it, and
-# kazoo calls them without a path.
+# In a set of changed paths, this means that any path may have changed. A lost connection drops all watches,
+# and kazoo then calls them without a path.
 _ALL = ""
-# Of what followers can't make sense of: a page shows a few, each in a line.
+# The web UI shows only a few errors, each in one line.
 _MOST_SHOWN = 5
 _MOST_LETTERS = 200
 
 
 class Troubles:
-    """What the followers of one session can't make sense of, at the moment; for the log, and who shows it."""
+    """The current errors of the loops that share one client, for the log and the web UI.
+
+    Attributes:
+        on_change: Called when an error is added, changed or cleared.
+    """
 
     def __init__(self) -> None:
         self._known: dict[str, str] = {}
         self.on_change: Notify = lambda: None
 
     def met(self, what: str, error: BaseException, *, unforeseen: bool = False) -> None:
-        """``what`` has met ``error``; said in the log, once for as long as it stays the same.
+        """Record an error, and log it unless it repeats the current error of the same activity.
 
-        With its traceback, if it is ``unforeseen``.
+        Args:
+            what: The name of the activity that failed.
+            error: The exception that it raised.
+            unforeseen: Whether to log the traceback as well.
         """
-        words = f"{what}: {str(error) or type(error).__name__}"[:_MOST_LETTERS]
-        if self._known.get(what) != words:
-            self._known[what] = words
-            log.error("trouble: %s", words, exc_info=error if unforeseen else None)
+        message = f"{what}: {str(error) or type(error).__name__}"[:_MOST_LETTERS]
+        if self._known.get(what) != message:
+            self._known[what] = message
+            log.error("trouble: %s", message, exc_info=error if unforeseen else None)
             self.on_change()
 
     def over(self, what: str) -> None:
-        """``what`` goes on, or has ended."""
-        if (words := self._known.pop(what, None)) is not None:
-            log.info("no trouble any more: %s", words)
+        """Clear the error of the activity ``what``, which has recovered or stopped."""
+        if (message := self._known.pop(what, None)) is not None:
+            log.info("no trouble any more: %s", message)
             self.on_change()
 
     @property
     def shown(self) -> list[str]:
-        """The first of them, a line each."""
+        """The first few errors, one line for each."""
         return list(self._known.values())[:_MOST_SHOWN]
 
 
@@ -79,14 +88,17 @@ _OF_CLIENTS: weakref.WeakKeyDictionary[KazooClient, Troubles] = weakref.WeakKeyD
 
 
 def troubles_of(client: KazooClient) -> Troubles:
-    """Those of all who follow something with this client: they end with it."""
+    """Return the errors of all loops that use this client. They are discarded with the client."""
     return _OF_CLIENTS.setdefault(client, Troubles())
 
 
 class Shell:
-    """Calls what must not end who calls it: the one place that catches whatever is raised.
+    """An exception barrier: it calls an action and reports any exception instead of raising it.
 
-    ``what``: for the log, and for who shows troubles. ``not_now``: what may pass by itself.
+    Args:
+        client: The client in whose :class:`Troubles` the errors are recorded.
+        what: The activity's name, for the log and the web UI.
+        not_now: The types of transient errors, which may go away without intervention.
     """
 
     def __init__(
@@ -97,10 +109,13 @@ class Shell:
         self._troubles = troubles_of(client)
 
     def call(self, action: Callable[[], None]) -> Exception | None:
-        """What ``action`` has raised, said once while it stays the same; None if it has ended well."""
+        """Call ``action``, and return the exception that it raised, or None if it succeeded.
+
+        A routine transient error is only logged. Any other error is recorded in :class:`Troubles`.
+        """
         try:
             action()
-        except Exception as error:  # noqa: BLE001 (a follower that ends is not missed until it is needed)
+        except Exception as error:  # noqa: BLE001 (a loop that died would go unnoticed until needed)
             if isinstance(error, self._not_now) and isinstance(error, _ROUTINE):
                 log.info("%s: not now: %r", self._what, error)
             else:
@@ -111,40 +126,55 @@ class Shell:
         return None
 
     def end(self) -> None:
-        """It is in no trouble any more, or is not called any more."""
+        """Clear the activity's error, because the activity has recovered or stopped."""
         self._troubles.over(self._what)
 
 
 @dataclass(eq=False)
 class Reconciler:
-    """Looks, in a green thread of its own, from :meth:`start` to :meth:`stop`."""
+    """A reconciliation loop, which runs in its own green thread from :meth:`start` to :meth:`stop`.
 
-    _client: KazooClient  # looks are taken only while it is connected
-    _what: str  # for the log
-    # It leaves ``wake`` as the watch on what it has seen. It may raise what ``not_now`` names; or
-    # Malformed, which is said once: there is nothing to do until that changes. After any other error,
-    # which is said once with its traceback, it is called again later and later.
+    Args:
+        _client: Passes are made only while this client is connected.
+        _what: The loop's name in the log.
+        _look: Makes one pass, and sets :meth:`wake` as the watch on the znodes that it reads. If it raises
+            ``Malformed``, the error is logged once and the loop waits for the next change or recheck. An
+            unexpected error is logged once with its traceback, and the pass is retried with exponential
+            backoff.
+        not_now: The types of transient errors that a pass may raise.
+        recheck_s: The time until the next pass if nothing wakes the loop.
+        retry_s: The pause after a transient error. It grows with each failure unless the error is routine.
+        away: Called instead of ``_look`` while the client is disconnected.
+        heard: Called with each new connection state, before the pass that it triggers.
+
+    Attributes:
+        goes_on: Clears the loop's error. A long pass calls it as soon as it has recovered.
+    """
+
+    _client: KazooClient
+    _what: str
     _look: Callable[[], None]
     _: KW_ONLY
-    not_now: tuple[type[Exception], ...] = zk.NO_REPLY  # what may pass by itself
-    recheck_s: float = RECHECK_S  # until the next look, if nothing wakes it
-    retry_s: float = RETRY_S  # after what ``not_now`` names; there longer each time unless it is routine
-    away: Callable[[], None] = lambda: None  # instead of a look while the client is not connected
-    heard: Callable[[str], object] = lambda state: None  # each state of the connection, before a look
+    not_now: tuple[type[Exception], ...] = zk.NO_REPLY
+    recheck_s: float = RECHECK_S
+    retry_s: float = RETRY_S
+    away: Callable[[], None] = lambda: None
+    heard: Callable[[str], object] = lambda state: None
 
     def __post_init__(self) -> None:
         self._awake: Any = queue.LightQueue()
         self._thread: Any = None
         self._shell = Shell(self._client, self._what, self.not_now)
-        self.goes_on = self._shell.end  # within a long look: what it was in trouble with is over
-        self._failed = 0  # looks in a row
+        self.goes_on = self._shell.end
+        self._failed = 0  # consecutive failed passes
 
     def start(self) -> None:
+        """Start the loop, which begins with a pass."""
         self._client.add_listener(self._on_state)
         self._thread = eventlet.spawn(self._follow)
 
     def stop(self) -> None:
-        """Look no more. What the session holds is its owner's to end."""
+        """Stop the loop. The session and its ephemeral znodes are left to the session's owner."""
         self._client.remove_listener(self._on_state)
         if self._thread is not None:
             self._thread.kill()
@@ -155,16 +185,16 @@ class Reconciler:
         self.wake()
 
     def wake(self, *_: object) -> None:
-        """Something has changed, or may have: never blocks, so that a watch may call it."""
+        """Request another pass. This never blocks, so it can be used as a watch callback."""
         self._awake.put(None)
 
     @property
     def woken(self) -> bool:
-        """Whether something has changed since the look under way began: the next one follows at once."""
+        """Whether the loop was woken during the current pass, so that the next pass follows at once."""
         return bool(self._awake.qsize())
 
     def pause(self, seconds: float) -> None:
-        """Within a look: wait so long, or until something has changed."""
+        """Sleep within a pass, for ``seconds`` or until the loop is woken."""
         with suppress(queue.Empty):
             self._awake.get(timeout=seconds)
             self.wake()
@@ -174,11 +204,11 @@ class Reconciler:
             seconds = self._step()
             with suppress(queue.Empty):
                 self._awake.get(timeout=zk.jittered(seconds))
-                while self._awake.qsize():  # one look sees all of what has changed
+                while self._awake.qsize():  # one pass covers all pending changes
                     self._awake.get()
 
     def _step(self) -> float:
-        """Look once; the seconds after which to look again."""
+        """Make one pass, and return the seconds until the next one."""
         error = self._shell.call(self._look if self._client.connected else self.away)
         if error is None or (isinstance(error, Malformed) and not isinstance(error, self.not_now)):
             self._failed = 0
@@ -191,28 +221,49 @@ class Reconciler:
 
 
 def later(first_s: float, failed: int, most_s: float) -> float:
-    """The pause after so many failures in a row, in seconds: twice as long each time, up to a limit."""
+    """Return the pause in seconds for exponential backoff.
+
+    Args:
+        first_s: The pause after the first failure. It doubles with each further failure, at most ten times.
+        failed: The number of consecutive failures.
+        most_s: The upper limit.
+    """
     return min(first_s * 2.0 ** min(failed - 1, 10), most_s)
 
 
 class PacedWatcher:
-    """What people see of the store: looked at when it has changed, but no more often than they can follow."""
+    """The base class for a view of ZooKeeper that is refreshed no faster than people can follow.
+
+    Subclasses implement ``_look``.
+
+    Args:
+        client: The client that reads the znodes.
+        what: The watcher's name in the log.
+        tell: Called when the view has changed.
+        pause_s: The shortest time between two refreshes. All changes in that time cause a single refresh.
+
+    Attributes:
+        view: The latest view, or None before there is one.
+    """
 
     view: Any = None
 
     def __init__(self, client: Any, what: str, tell: Notify, pause_s: float) -> None:
         self._client, self._tell = client, tell
-        self._pause_s = pause_s  # between two looks. Changes meanwhile are one look
+        self._pause_s = pause_s
         self._paths: set[str] = set()
         self._waking = False
         self._looked_at = 0.0
         self._reconciler = Reconciler(client, what, self._paced)
-        self._first: Any = Event()  # sent after the first look
+        self._first: Any = Event()  # sent after the first refresh
 
     def _look(self, changed: set[str]) -> None:
-        """Show what there is. It leaves :meth:`changed` as the watch on what it has seen.
+        """Refresh the view, and set :meth:`changed` as the watch on the znodes that were read.
 
-        ``changed``: the paths that have; none if all of it is to be looked at. May raise one of zk.NO_REPLY.
+        This may raise one of ``zk.NO_REPLY``.
+
+        Args:
+            changed: The paths that have changed. An empty set means that everything must be read.
         """
         raise NotImplementedError
 
@@ -222,20 +273,22 @@ class PacedWatcher:
             self._tell()
 
     def first_look(self) -> None:
-        """Return when one has been taken since the start."""
+        """Wait until the first refresh since :meth:`start` has succeeded."""
         self._first.wait()
 
     def start(self) -> None:
+        """Start watching, with a complete refresh."""
         self._first = Event()
         self._paths = {_ALL}
         self._reconciler.start()
 
     def stop(self) -> None:
+        """Stop watching. The last view is kept."""
         self._reconciler.stop()
         self._waking = False
 
     def changed(self, event: Any) -> None:
-        """A watch's callback: never blocks. Several in a row wake once."""
+        """Note a watch event, without blocking. Several events in a row wake the loop once."""
         self._paths.add(event.path or _ALL)
         if not self._waking:
             self._waking = True
@@ -248,7 +301,7 @@ class PacedWatcher:
         try:
             self._look(set() if _ALL in paths else paths)
         except BaseException:
-            self._paths.add(_ALL)  # whatever else changes until then
+            self._paths.add(_ALL)  # the next refresh must read everything
             raise
         self._looked_at = time.monotonic()
         if not self._first.ready():

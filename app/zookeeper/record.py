@@ -1,8 +1,9 @@
-"""Reading a znode's bytes: the one place that does. What doesn't fit is said to be so, whatever it is.
+"""This module parses the data of znodes, and raises ``Malformed`` for any data that is invalid.
 
-Any client of an open ensemble can write there: garbage, a mebibyte, brackets without an end, numbers without
-an end. So sizes are ZooKeeper's own, nesting is the parser's few hundred levels and less, and a number is one
-that a program's counter can have. Nothing here raises anything but Malformed.
+Any client of an open ensemble can write to a znode, so the data may be garbage, a mebibyte long, deeply
+nested or full of huge numbers. ZooKeeper limits the size. The JSON parser limits the nesting to a few
+hundred levels at most. This module limits numbers to the range of a program's counter. Parsing raises no
+other exception.
 """
 
 from typing import Annotated, Any, Self
@@ -11,9 +12,10 @@ from pydantic import BaseModel, ConfigDict, Field, JsonValue, TypeAdapter, Valid
 
 from app.errors import Malformed
 
-# No size, counter or version of ours gets there; and what is one larger can still be counted and written.
+# The largest number that is accepted. No real size, counter or version reaches it, and adding one to it still
+# gives a number that can be written.
 MOST = (1 << 62) - 1
-# Of an error's message: the rest is somebody's megabyte.
+# How many bytes of the invalid data an error message quotes. The data may be a megabyte long.
 _MOST_SHOWN = 60
 
 Number = Annotated[int, Field(ge=-MOST, le=MOST)]
@@ -23,16 +25,21 @@ _OBJECT: TypeAdapter[dict[str, JsonValue]] = TypeAdapter(dict[str, JsonValue])
 
 
 class Stored(BaseModel):
-    """What a znode holds, as JSON."""
+    """The base class of immutable records that are stored in a znode as JSON. Unknown fields are rejected."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     def to_bytes(self) -> bytes:
+        """Return the record as JSON, to be stored in a znode."""
         return self.model_dump_json().encode()
 
     @classmethod
     def from_bytes(cls, data: bytes) -> Self:
-        """Parse a znode. Raises Malformed."""
+        """Parse a znode's data.
+
+        Raises:
+            Malformed: The data is not a valid record of this class.
+        """
         try:
             return cls.model_validate_json(data)
         except ValidationError as error:
@@ -40,7 +47,11 @@ class Stored(BaseModel):
 
 
 def json_object(data: bytes) -> dict[str, JsonValue]:
-    """Any JSON object whose numbers are ones of ours. Raises Malformed."""
+    """Parse a znode's data as an arbitrary JSON object.
+
+    Raises:
+        Malformed: The data is not a JSON object, or contains a number whose magnitude exceeds ``MOST``.
+    """
     try:
         value = _OBJECT.validate_json(data)
     except ValidationError as error:
@@ -49,17 +60,22 @@ def json_object(data: bytes) -> dict[str, JsonValue]:
 
 
 def bounded(value: dict[str, JsonValue], data: bytes) -> dict[str, JsonValue]:
-    """``value``, as it was read from ``data``, if no number in it is beyond MOST. Raises Malformed."""
-    left: list[Any] = [value]
-    while left:
-        one = left.pop()
-        if isinstance(one, int | float) and not abs(one) <= MOST:  # nor is NaN
+    """Return ``value`` after checking all numbers in it. ``data`` is its source, for the error message.
+
+    Raises:
+        Malformed: A number is NaN, or its magnitude exceeds ``MOST``.
+    """
+    pending: list[Any] = [value]
+    while pending:
+        item = pending.pop()
+        if isinstance(item, int | float) and not abs(item) <= MOST:  # written with "not" to reject NaN too
             raise malformed(data, "JSON whose numbers can be counted with")
-        if isinstance(one, dict | list):
-            left.extend(one.values() if isinstance(one, dict) else one)
+        if isinstance(item, dict | list):
+            pending.extend(item.values() if isinstance(item, dict) else item)
     return value
 
 
 def malformed(data: bytes, what: str) -> Malformed:
+    """Return an error that quotes the start of ``data`` and states that it is not a ``what``."""
     shown = repr(data[:_MOST_SHOWN]) + ("..." if len(data) > _MOST_SHOWN else "")
     return Malformed(f"{shown} is no {what}")

@@ -1,4 +1,4 @@
-"""The roots: whose they are, and how to list one that was deleted: it is made again, and followed again."""
+"""This module protects the top-level znodes with access lists, and recreates them if they are deleted."""
 
 import logging
 from collections.abc import Sequence
@@ -16,33 +16,42 @@ from app.zookeeper.borrowing import BorrowedAcl
 
 log = logging.getLogger(__name__)
 
-# The roots of a whole run are deleted one after the other: by then its own root is gone, too.
+# The wait before a root is recreated. When a run ends, its roots are deleted one by one. After this wait the
+# run's own root is gone too, so nothing is recreated in it.
 _AFTER_S = 0.3
 
 
 def own(client: KazooClient, deadline: zk.Deadline) -> None:
-    """With ``ZK_AUTH``, all at the top is ours, whoever has made it. Raises one of zk.NO_REPLY.
+    """Restrict the top-level znodes to the ``ZK_AUTH`` login, no matter which client created them.
 
-    ``/`` comes first: who may change a znode may delete its children, whatever their own lists say.
+    ``/`` is restricted first, because a client that may modify a znode can delete its children regardless
+    of their own access lists. Nothing is changed without ``ZK_AUTH``, or if the client uses a caller's
+    access list.
+
+    Raises:
+        Exception: One of ``zk.NO_REPLY``.
     """
     if not client.default_acl or isinstance(client.default_acl, BorrowedAcl):
         return
-    shown = [*client.default_acl, *READ_ACL_UNSAFE]
-    asked = [(path, client.set_acls_async(path, shown)) for path in paths.SERVERS_OWN]
-    asked += [(path, client.set_acls_async(path, client.default_acl)) for path in paths.TOP]
-    for path, result in asked:
+    publicly_readable = [*client.default_acl, *READ_ACL_UNSAFE]
+    requests = [(path, client.set_acls_async(path, publicly_readable)) for path in paths.SERVERS_OWN]
+    requests += [(path, client.set_acls_async(path, client.default_acl)) for path in paths.TOP]
+    for path, result in requests:
         try:
             zk.wait(result, deadline)
         except NoNodeError:
-            continue  # we are yet to make it
+            continue  # it will be created later
         except Unreadable:
             log.error("%s belongs to another login: only empty servers can be made safe", path)
 
 
 def children(client: KazooClient, root: str, deadline: zk.Deadline, watch: Any = None) -> list[str]:
-    """The names below ``root``, made again if it is missing.
+    """Return the names of the children of ``root``. Recreate ``root`` first if it is missing.
 
-    Raises one of zk.NO_REPLY, Unreadable, or NoNodeError: there is nothing to make it in, the run is over.
+    Raises:
+        NoNodeError: The parent of ``root`` is missing too, which means that the run is over.
+        Unreadable: An access list denies the request.
+        Exception: One of ``zk.NO_REPLY``.
     """
     with suppress(NoNodeError):
         return list(zk.wait(client.get_children_async(root, watch=watch), deadline))
@@ -52,16 +61,19 @@ def children(client: KazooClient, root: str, deadline: zk.Deadline, watch: Any =
 
 
 def make_again(client: KazooClient, root: str, deadline: zk.Deadline) -> None:
-    """Create ``root`` if it is missing. Raises as :func:`children`."""
+    """Create ``root`` if it is missing, and log a warning. The errors are those of :func:`children`."""
     with suppress(NodeExistsError):
         zk.wait(client.create_async(root, b""), deadline)
         log.warning("%s was deleted, and is made again", root)
 
 
 def make_missing(client: KazooClient, roots: Sequence[str]) -> None:
-    """Create those that are missing, as far as that is possible now. Never raises."""
+    """Try to create the roots that are missing.
+
+    Give up silently if ZooKeeper does not reply, a parent is missing, or access is denied.
+    """
     deadline = zk.Deadline(zk.STEP_S)
     with suppress(*zk.NO_REPLY, NoNodeError, Unreadable):
-        asked = [(root, client.exists_async(root)) for root in roots]
-        for root in [root for root, result in asked if zk.wait(result, deadline) is None]:
+        requests = [(root, client.exists_async(root)) for root in roots]
+        for root in [root for root, result in requests if zk.wait(result, deadline) is None]:
             make_again(client, root, deadline)
