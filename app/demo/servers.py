@@ -83,7 +83,7 @@ class Servers:
         return index if isinstance(index, int) else None
 
     def log(self, server: int) -> str:
-        """Return the end of a server's log, on the order of a thousand lines."""
+        """Return the end of a server's log, up to about two thousand lines."""
         return str(self._ask("log", server))
 
     kill = _order("kill")  # SIGKILL
