@@ -1,1 +1,1 @@
-"""The Week 9 engine: jobs, phases, tasks, on the three protocols of the lesson."""
+"""This package is the MapReduce engine of Week 9: it runs jobs on top of the three protocols."""

@@ -1,14 +1,15 @@
-"""Holding a task: the claim, its errors and its result, one transaction each.
+"""This module lets a worker claim a task and record its errors and its result, in one transaction each.
 
-A claim is the attempt's record, set conditionally, and the ephemeral ``lock``. A result counts only with a
-check of the task's version, and that version is the fencing token: it grows with every claim, while each new
-lock has the same version 0 and fences nothing. So a task counts once, however often it ran.
+A claim updates the task's attempt record with a conditional set and creates the ephemeral ``lock`` znode.
+A result is stored only together with a check of the task znode's version. That version is the fencing
+token, because it grows with every claim. The lock cannot serve as the token, because every new lock has
+version 0. A task therefore counts once, however often it ran. (See sequencers in Burrows, OSDI 2006,
+section 2.4.)
 
-(Burrows, OSDI 2006, section 2.4: sequencers.)
-
-A claim is one transaction, and two workers that want the same task cost each other one. So each begins with
-a share of its own, and then helps with the rest at random, until it has missed a few times: then there is
-little left to help with, and the master's next offer says what.
+When two workers claim the same task, one of them wastes a transaction. To limit this contention, each
+worker starts with its own share of the tasks and then helps with the others in random order. It stops
+helping after a few failed claims, since few tasks are left by then. The master's next offer lists those
+tasks.
 """
 
 import logging
@@ -27,20 +28,30 @@ from app.mapreduce.records import Attempt, Done
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
 
-# A task whose code raises, or costs its process, so often is the job's fault, not the worker's.
+# After this many exceptions or crashes of the job process, the job is at fault, not the worker.
 MOST_ERRORS = 3
-# A task that loses so many claims may be what kills its workers. But for the first it rests in between, twice
-# as long each time: in three quarters of an hour an outage ends, and what is deadly isn't.
+# A task that loses this many claims may be what kills its workers. After the first few claims there is a
+# backoff that doubles each time. It adds up to about 45 minutes, which outlasts an ordinary outage.
 MOST_CLAIMS = 10
 _AT_ONCE, _REST_S = 3, 10.0
-MOST_MISSES = 8  # helping ends after so many misses: each was a round trip for nothing
+MOST_MISSES = 8  # a worker stops helping after this many failed claims, which waste round trips
 
 
 # --- decisions: pure functions over values --------------------------------------------------------------
 
 
 def shares(left: Sequence[int], share: int, of: int, choose: random.Random) -> tuple[list[int], list[int]]:
-    """(own tasks, in order; the others', shuffled) of worker number ``share``, from 0, of ``of``."""
+    """Split the open tasks into a worker's own share and the rest.
+
+    Args:
+        left: The indices of the open tasks.
+        share: The worker's position among the workers, counted from 0.
+        of: The number of workers.
+        choose: The random generator that shuffles the other workers' tasks.
+
+    Returns:
+        The worker's own tasks in order, and the other workers' tasks shuffled.
+    """
     begin, end = len(left) * share // of, len(left) * (share + 1) // of
     others = [*left[:begin], *left[end:]]
     choose.shuffle(others)
@@ -48,28 +59,28 @@ def shares(left: Sequence[int], share: int, of: int, choose: random.Random) -> t
 
 
 def claimed(attempt: Attempt, by: str) -> Attempt:
-    """The record of the next claim."""
+    """Return the attempt record after the worker named ``by`` has claimed the task."""
     return Attempt(number=attempt.number + 1, by=by, errors=attempt.errors)
 
 
 def given_back(attempt: Attempt) -> Attempt:
-    """The record after a claim that counts for nothing."""
+    """Return the attempt record with the last claim not counted."""
     return Attempt(number=max(0, attempt.number - 1), by=attempt.by, errors=attempt.errors)
 
 
 def rest_s(attempt: Attempt) -> float:
-    """Seconds from the last claim to the next one, unless it was given back."""
+    """Return the backoff in seconds between the last claim and the next one."""
     lost = min(attempt.number, MOST_CLAIMS) - _AT_ONCE
     return _REST_S * 2**lost if lost > 0 else 0.0
 
 
 def raised(attempt: Attempt, error: str) -> Attempt:
-    """The record after the task's code has raised."""
+    """Return the attempt record with ``error`` added to the exceptions that the task's code has raised."""
     return Attempt(number=attempt.number, by=attempt.by, errors=[*attempt.errors, error])
 
 
 def given_up(attempt: Attempt) -> str | None:
-    """What became of a task that must not be tried again, or None."""
+    """Return the reason why a task must not be tried again, or None if it may be retried."""
     if len(attempt.errors) >= MOST_ERRORS:
         return f"failed {MOST_ERRORS} times: {attempt.errors[-1]}"
     if attempt.number > MOST_CLAIMS:
@@ -78,7 +89,14 @@ def given_up(attempt: Attempt) -> str | None:
 
 
 def offer_again(left: int, offered: int) -> bool:
-    """Whether a new list of what is left is worth its round trip: when half of the last one is done."""
+    """Return whether enough tasks have finished to make a new offer worth its round trip.
+
+    That is the case when half of the last offer is done and more than ``MOST_MISSES`` tasks are left.
+
+    Args:
+        left: The number of tasks that are still open.
+        offered: The number of tasks in the last offer.
+    """
     return left * 2 <= offered and left > MOST_MISSES
 
 
@@ -87,7 +105,14 @@ log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """A task that is ours: until ``version`` is no longer its znode's."""
+    """A task that this worker holds.
+
+    Attributes:
+        phase: The name of the task's phase.
+        index: The task's index within the phase.
+        attempt: The attempt record that this worker wrote.
+        version: The fencing token. The claim is valid while the task's znode has this version.
+    """
 
     phase: str
     index: int
@@ -96,7 +121,16 @@ class Claim:
 
 
 class Claims:
-    """One worker's, on one job's tasks. Everything raises one of zk.NO_REPLY."""
+    """One worker's operations on the tasks of one job: claim a task, give it back, or store its result.
+
+    Every method raises one of ``zk.NO_REPLY`` if ZooKeeper does not reply.
+
+    Args:
+        client: A connected ZooKeeper client.
+        name: The worker's name.
+        job_id: The job that the tasks belong to.
+        shared: The shared volume, from which the file of a rejected result is removed.
+    """
 
     def __init__(self, client: KazooClient, name: str, job_id: str, shared: Volume) -> None:
         self._client = client
@@ -105,43 +139,57 @@ class Claims:
         self._shared = shared
 
     def claim(self, phase: str, index: int, *, is_first: bool) -> Claim | None:
-        """The task, or None: somebody else has it, or it is done. Raises NoNodeError where there is none.
+        """Try to claim a task.
 
-        ``is_first``: nobody has claimed it before, as far as we know, nor an earlier life of ours. Else it is
-        looked at first: that costs one server a read, and a claim in vain all of them a write.
+        Args:
+            phase: The name of the task's phase.
+            index: The task's index within the phase.
+            is_first: True if, as far as the caller knows, the task has never been claimed, not even by
+                this worker in an earlier session. Otherwise the task is read first, because a read costs
+                one server a request, while a failed claim costs every server a write.
+
+        Returns:
+            The claim, or None if the task is held by another worker, done, or in its backoff.
+
+        Raises:
+            NoNodeError: The task was read first and does not exist.
         """
         task, lock = (make(self._job_id, phase, index) for make in (paths.task, paths.lock))
         attempt, version, orphan = Attempt(), 0, None
         deadline = zk.Deadline(zk.STEP_S)
         if not is_first:
-            asked = self._client.exists_async(paths.done(self._job_id, phase, index))
+            done_request = self._client.exists_async(paths.done(self._job_id, phase, index))
             data, stat = zk.wait(self._client.get_async(task), deadline)
             orphan = zk.wait(self._client.exists_async(lock), deadline)
-            if zk.wait(asked, deadline) or (
+            if zk.wait(done_request, deadline) or (
                 orphan and orphan.ephemeralOwner != zk.session_id(self._client)
             ):  # fmt: skip
                 return None
             version = stat.version
-            with suppress(Malformed):  # else the next claim puts it right; its version is what counts
+            with suppress(Malformed):  # this claim overwrites a malformed record; only the version matters
                 attempt = Attempt.from_bytes(data)
             if orphan:
                 attempt = given_back(attempt)
-            elif 0 <= time.time() - stat.mtime / 1000 < rest_s(attempt):  # a slow clock holds up nothing
+            elif 0 <= time.time() - stat.mtime / 1000 < rest_s(attempt):  # a slow clock must not delay us
                 return None
-        mine = claimed(attempt, self._name)
+        new_attempt = claimed(attempt, self._name)
         claiming = self._client.transaction()
-        claiming.set_data(task, mine.to_bytes(), version=version)
+        claiming.set_data(task, new_attempt.to_bytes(), version=version)
         if orphan:
-            claiming.delete(lock)  # our own, of a claim whose answer was lost
+            claiming.delete(lock)  # our own lock, from a claim whose response was lost
         claiming.create(lock, self._name.encode(), ephemeral=True)
         try:
             zk.commit(claiming, deadline)
         except zk.TransactionFailed:
             return None
-        return Claim(phase, index, mine, version + 1)
+        return Claim(phase, index, new_attempt, version + 1)
 
     def raised(self, claim: Claim, reason: str) -> Claim:
-        """Note what the task's code has raised, under a new token. Raises as :meth:`give_back`."""
+        """Record an exception of the task's code, and return the claim with its new fencing token.
+
+        Raises:
+            zk.TransactionFailed: The claim is no longer valid.
+        """
         attempt = raised(claim.attempt, reason)
         task = paths.task(self._job_id, claim.phase, claim.index)
         noting = self._client.transaction()
@@ -150,7 +198,11 @@ class Claims:
         return Claim(claim.phase, claim.index, attempt, claim.version + 1)
 
     def give_back(self, claim: Claim) -> None:
-        """It can't be computed here and now, and is as before. Raises TransactionFailed if it isn't ours."""
+        """Release a task that cannot be computed here and now, without counting the claim.
+
+        Raises:
+            zk.TransactionFailed: The claim is no longer valid.
+        """
         task = self._job_id, claim.phase, claim.index
         leaving = self._client.transaction()
         leaving.set_data(paths.task(*task), given_back(claim.attempt).to_bytes(), version=claim.version)
@@ -169,7 +221,7 @@ class Claims:
         except zk.TransactionFailed as rejected:
             log.info("%s: task %d belongs to another worker now: %r", self._name, claim.index, rejected.cause)
             has_task = rejected.index > 0 or not isinstance(rejected.cause, NoNodeError)
-            if not has_task:  # the job was cleaned up before our file came
+            if not has_task:  # the job was cleaned up before our file was written
                 tpool.execute(self._shared.forget, self._job_id)
             elif done.file is not None:
                 tpool.execute(self._shared.scratch(self._job_id, done.file).unlink, missing_ok=True)

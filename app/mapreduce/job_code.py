@@ -1,7 +1,8 @@
-"""Which code a job has: a digest of its file, and of those beside it that it imports.
+"""This module identifies the version of a job's code by a digest of its file and the job files it imports.
 
-One job's tasks run in many processes. Between two of them its file may be edited, or a worker updated. So an
-offer names the code that its master has, and a result by any other doesn't count.
+The tasks of one job run in many processes. Between two tasks, the job's file may be edited or a worker may
+be upgraded. An offer therefore carries the digest of the master's code, and a result that was computed by
+any other code does not count.
 """
 
 import ast
@@ -17,20 +18,20 @@ from pathlib import Path
 from app import jobs
 from app.jobs.files import Damaged
 
-# Each file that a job's code can be in: its module, its path, and what changes with it.
+# One entry for each file that can hold job code: module, path, modification time in ns, and size.
 Files = tuple[tuple[str, str, int, int], ...]
 
 
 class OtherCode(Damaged):
-    """A job's code isn't what its tasks were offered with: it was edited, or is another release's.
+    """The job's code differs from the code in the offer: it was edited, or belongs to another release.
 
-    A task that finds this complains, as of a damaged input: it stays open, and its master looks at once.
+    A worker reports this like a damaged input. The task stays open, and the master checks it at once.
     """
 
 
 def files() -> Files:
-    """As they are now."""
-    return tuple(sorted(found for top in jobs.__path__ for found in _below(top)))
+    """Return the current list of job source files, with their modification times and sizes."""
+    return tuple(sorted(file for top in jobs.__path__ for file in _below(top)))
 
 
 def _below(folder: str, package: str = "") -> Iterator[tuple[str, str, int, int]]:
@@ -38,31 +39,40 @@ def _below(folder: str, package: str = "") -> Iterator[tuple[str, str, int, int]
         for entry in entries:
             module = package or entry.name.removesuffix(".py")
             if entry.name.endswith(".py"):
-                with suppress(FileNotFoundError):  # an editor is about to put another in its place
-                    about = entry.stat()
-                    yield module, entry.path, about.st_mtime_ns, about.st_size
+                with suppress(FileNotFoundError):  # an editor is replacing the file
+                    stat = entry.stat()
+                    yield module, entry.path, stat.st_mtime_ns, stat.st_size
             elif entry.name != "__pycache__" and entry.is_dir():
                 yield from _below(entry.path, module)
 
 
 def code_of(job: str) -> str:
-    """The digest, as its files are now; empty if there is no such job."""
+    """Return the digest of a job's current code, or an empty string if there is no such job."""
     return codes(files()).get(job, "")
 
 
 def check(job: str, code: str, found: Files) -> None:
-    """Raise OtherCode unless the job has this code in these files; an empty one stands for any."""
+    """Check that a job's code has the expected digest.
+
+    Args:
+        job: The job's module name.
+        code: The expected digest. An empty string matches any code.
+        found: The source files, as returned by :func:`files`.
+
+    Raises:
+        OtherCode: The digest differs.
+    """
     if code and code != codes(found).get(job):
         raise OtherCode(f"{job} has other code here, or has been edited", 0)
 
 
 @lru_cache(maxsize=4)
 def codes(found: Files) -> dict[str, str]:
-    """By module. A package is one, whichever of its files are imported."""
+    """Return the digest of each module in ``found``. A package counts as one module with all its files."""
     texts = dict.fromkeys((module for module, *_ in found), "")
     imports: dict[str, list[str]] = {module: [] for module in texts}
     for module, path, *_ in found:
-        with suppress(FileNotFoundError):  # nor is it among the next files()
+        with suppress(FileNotFoundError):  # deleted meanwhile, so the next files() omits it too
             texts[module] += Path(path).read_text(encoding="utf-8", errors="surrogateescape") + "\n"
             imports[module] += _imported_names(Path(path).read_bytes())
     return {
@@ -73,7 +83,7 @@ def codes(found: Files) -> dict[str, str]:
 
 @lru_cache(maxsize=256)
 def _imported_names(source: bytes) -> tuple[str, ...]:
-    """Every name in a file's import statements, in order; every word of a file that can't be parsed."""
+    """Return the names in a file's import statements, in order, or all its words if it cannot be parsed."""
     try:
         with warnings.catch_warnings(action="ignore"):  # the process that imports the file reports them
             tree = ast.parse(source)

@@ -1,7 +1,8 @@
-"""Who performs calls of jobs' code for a worker: a process, one after the other, replaced where it fails.
+"""This module runs a job's code for a worker, one call at a time, in a child process.
 
-A call that takes too long or too much memory costs its process, never the worker: that waits for an answer
-on a socket, with a deadline. A process that has nothing to do for a while ends, and the next call starts one.
+A call that takes too much time or memory ends the child process, which is then replaced. The worker is not
+affected, because it only waits for the response on a socket, with a timeout. An idle child process is
+stopped after a while, and the next call starts a new one.
 """
 
 import logging
@@ -25,30 +26,34 @@ from app.system import python_path
 
 log = logging.getLogger(__name__)
 
-_TOP = Path(__file__).resolve().parents[2]  # where the process finds app, wherever the worker was started
-# Its memory is given back then; a class that goes on after a pause shall not wait for a new one.
+_TOP = Path(__file__).resolve().parents[2]  # lets the child import app from any working directory
+# An idle process is stopped after this time to free its memory. It survives a short pause in a class.
 _IDLE_S = 180.0
-_GONE_S = 5.0  # after SIGKILL: the kernel has some hundred MiB to free
+_GONE_S = 5.0  # wait after SIGKILL: the kernel may have to free several hundred MiB
 _LOOK_S = 0.005
-# Threads of numpy's would each take memory, and no job multiplies matrices.
+# Each numpy thread would take memory, and no job multiplies matrices.
 _ALONE = {"OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
 
 
 class InProcess:
-    """In a thread of this process: for simulations and tests. It has no limits, and loads code once."""
+    """A replacement for :class:`JobProcess` that runs calls in a thread, for simulations and tests.
+
+    It enforces no time or memory limits, and it loads a job's code only once.
+    """
 
     def call(
         self, call: Call[Answer], file: IO[bytes] | None = None, patience_s: float | None = None
     ) -> Answer:
+        """Run a call in a thread and return its result, like :meth:`JobProcess.call` without timeouts."""
         del patience_s
         job_code.check(call.job, call.code, job_code.files())
         return ending_of(call, tpool.execute(performed, call, file))
 
     def warm(self) -> None:
-        """It is always there."""
+        """Do nothing, because there is no process to start."""
 
     def stop(self) -> None:
-        """Nothing of it is left."""
+        """Do nothing, because there is no process to stop."""
 
 
 class _TooLong(Exception):
@@ -56,50 +61,67 @@ class _TooLong(Exception):
 
 
 class JobProcess:
-    """Performs calls in a process of its own. One for each worker, and it outlives sessions."""
+    """A child process that runs calls of job code. Each worker has one, across all its sessions.
+
+    Args:
+        memory_bytes: The memory limit of the child process.
+        timeout_s: The time limit of one call.
+    """
 
     def __init__(self, memory_bytes: int, timeout_s: float) -> None:
         self._memory_bytes = memory_bytes
         self._timeout_s = timeout_s
         self._turn = semaphore.Semaphore()
-        # One of each kind waits for its turn at most: so neither holds up the other, nor a mere check.
+        # At most one call for a stored job and one for a new upload queue for the process. Neither kind can
+        # therefore starve the other, or a Check.
         self._stored, self._guest = semaphore.Semaphore(), semaphore.Semaphore()
         self._child: _Child | None = None
         self._stopped = False
-        self._idle: Any = None  # the timer that ends it
+        self._idle: Any = None  # the timer that stops an idle process
 
     @property
     def pid(self) -> int | None:
-        """Of the process, while there is one."""
+        """The id of the child process, or None if there is none."""
         return self._child.process.pid if self._child is not None else None
 
     def call(
         self, call: Call[Answer], file: IO[bytes] | None = None, patience_s: float | None = None
     ) -> Answer:
-        """The answer; calls wait for their turn, and other green threads go on meanwhile.
+        """Run a call in the child process and return its result.
 
-        ``patience_s``: for a call that isn't yet a stored job's: one at a time of these, and each waits for
-        so long at most until it begins, whatever is under way. Raises Busy then.
+        Calls run one at a time. Other green threads continue while a call waits or runs.
 
-        Raises Unusable, Damaged, Raised, or Lost if what computed it is gone; OtherCode; or OSError: the
-        machine lacks something, which is no fault of the job's.
+        Args:
+            call: The step of the job to run, with its arguments.
+            file: An open file to pass to the child process with the call.
+            patience_s: The longest time to wait for the call to start. It is given for calls that do not
+                belong to a stored job yet, which queue separately.
+
+        Raises:
+            Busy: The call did not start within ``patience_s``.
+            Unusable: The job rejects its input.
+            Damaged: A file that the call reads is missing or corrupt.
+            OtherCode: The job's code differs from the code that the call expects.
+            Raised: The job's code raised an exception.
+            Lost: The child process died, or exceeded a limit.
+            OSError: The machine lacks a resource, which is not the job's fault.
         """
-        line = self._stored if patience_s is None else self._guest
+        queue = self._stored if patience_s is None else self._guest
         if isinstance(call, Check):
-            line = semaphore.Semaphore()  # nobody is before it
+            queue = semaphore.Semaphore()  # a Check skips both queues
         too_long = Busy("others are before it: try again later")
-        with eventlet.Timeout(patience_s, too_long) as waiting, line, self._turn:
+        with eventlet.Timeout(patience_s, too_long) as waiting, queue, self._turn:
             waiting.cancel()
-            said = self._asked(call, file)
-        return ending_of(call, said)
+            response = self._asked(call, file)
+        return ending_of(call, response)
 
     def warm(self) -> None:
-        """There will be a call soon: start the process meanwhile. Never blocks."""
+        """Start the child process in the background, because a call is expected soon. Never blocks."""
         if self._child is None and not self._turn.locked():
             eventlet.spawn_n(self._start_in_turn)
 
     def stop(self) -> None:
-        """End the process, whatever it does, and start no other: all calls are lost."""
+        """Kill the child process and start no other. Running and later calls raise ``Lost``."""
         self._stopped = True
         self._end()
 
@@ -111,36 +133,41 @@ class JobProcess:
     # -- one call --
 
     def _asked(self, call: Call[Any], file: IO[bytes] | None) -> bytes:
-        found = job_code.files()
-        job_code.check(call.job, call.code, found)
-        child = self._started(found)
+        files = job_code.files()
+        job_code.check(call.job, call.code, files)
+        child = self._started(files)
         try:
             with eventlet.Timeout(self._timeout_s, _TooLong):
-                said = child.ask(call, file)
+                response = child.ask(call, file)
         except _TooLong:
-            why = f"took longer than {self._timeout_s:g} s"
+            reason = f"took longer than {self._timeout_s:g} s"
         except (OSError, EOFError, ValueError) as error:
-            why = child.ending(error)
+            reason = child.ending(error)
         except BaseException:
-            self._end()  # who asked is gone: nobody wants the answer
+            self._end()  # the caller was killed, so the result is not needed
             raise
         else:
-            fate, answer = said[:1], said[1:]
+            fate, result = response[:1], response[1:]
             if fate == frames.GOES_ON:
                 self._rest()
-                return answer
+                return result
             if fate == frames.HAS_GROWN:
                 self._end()
                 eventlet.spawn_n(self._start_in_turn)
-                return answer
-            most = f"{self._memory_bytes >> 20:,} MiB that a job may take (JOB_MEMORY_MIB)"
-            why = f"needed more than the {most}: send a smaller file"
+                return result
+            limit = f"{self._memory_bytes >> 20:,} MiB that a job may take (JOB_MEMORY_MIB)"
+            reason = f"needed more than the {limit}: send a smaller file"
         self._end()
-        log.warning("%s (%s): its process %s", call.job, type(call).__name__, why)
-        raise Lost(f"its process {why}")
+        log.warning("%s (%s): its process %s", call.job, type(call).__name__, reason)
+        raise Lost(f"its process {reason}")
 
     def _started(self, found: job_code.Files) -> "_Child":
-        """The process: a new one where there is none, or its code is older. Raises Lost or OSError."""
+        """Return the child process, starting one if none runs or its code is outdated.
+
+        Raises:
+            Lost: :meth:`stop` has been called.
+            OSError: The process cannot be started.
+        """
         if self._idle is not None:
             self._idle.cancel()
         if self._child is None or self._child.process.poll() is not None or self._child.files != found:
@@ -151,7 +178,7 @@ class JobProcess:
         return self._child
 
     def _rest(self) -> None:
-        """Until the next call."""
+        """Start the idle timer, which the next call cancels."""
         self._idle = eventlet.spawn_after(_IDLE_S, self._end)
 
     def _start_in_turn(self) -> None:
@@ -167,7 +194,7 @@ Computing = JobProcess | InProcess
 
 
 class _Child:
-    """One process, from its start to its end. Raises OSError where it can't be started."""
+    """One child process and the socket to it. The constructor raises OSError if it cannot be started."""
 
     def __init__(self, memory_bytes: int, found: job_code.Files) -> None:
         self.files, self._loaded = found, set[str]()
@@ -180,8 +207,8 @@ class _Child:
                     env={**os.environ, **_ALONE, "PYTHONPATH": python_path(_TOP)},
                     pass_fds=[number],
                     stdin=subprocess.DEVNULL,
-                    stdout=2,  # what a job prints is for the log
-                    start_new_session=True,  # what it starts ends with it
+                    stdout=2,  # a job's output goes to the log
+                    start_new_session=True,  # so that its own children are killed with it
                 )
             except OSError:
                 ours.close()
@@ -189,20 +216,21 @@ class _Child:
         self._line: Any = greenio.GreenSocket(ours)
 
     def ask(self, call: Call[Any], file: IO[bytes] | None) -> bytes:
-        """Raises OSError, EOFError or ValueError."""
+        """Send a call and return the response. Raises OSError, EOFError or ValueError."""
         token = os.urandom(frames.TOKEN_BYTES)
-        asked = f"{type(call).__name__}\n{call.model_dump_json()}".encode()
-        frames.send(self._line, token + asked, file)
-        said = frames.receive(self._line, frames.MOST_ANSWER_BYTES)
-        if not said.startswith(token):
+        request = f"{type(call).__name__}\n{call.model_dump_json()}".encode()
+        frames.send(self._line, token + request, file)
+        response = frames.receive(self._line, frames.MOST_ANSWER_BYTES)
+        if not response.startswith(token):
             raise ValueError("this answers no call")
         if call.job not in self._loaded:
             self._loaded.add(call.job)
-            job_code.check(call.job, call.code, job_code.files())  # edited meanwhile: it may be half of each
-        return said.removeprefix(token)
+            # An edit while it was loading could have mixed two versions.
+            job_code.check(call.job, call.code, job_code.files())
+        return response.removeprefix(token)
 
     def ending(self, error: Exception) -> str:
-        """Why it doesn't answer any more, in words."""
+        """Return a description of why the process stopped responding."""
         if not isinstance(error, ValueError):
             self._wait()
         status = self.process.poll()
@@ -211,18 +239,18 @@ class _Child:
         return f"ended with status {status}" if status >= 0 else f"was ended by {_signal(-status)}"
 
     def end(self) -> None:
-        """By force."""
+        """Kill the process and its process group."""
         try:
             os.killpg(self.process.pid, signal.SIGKILL)
         except (ProcessLookupError, PermissionError) as error:
-            log.debug("%d: %s", self.process.pid, error)  # gone by itself
+            log.debug("%d: %s", self.process.pid, error)  # it has already exited
         self._line.close()
         self._wait()
         if self.process.poll() is None:
             log.error("process %d can't be ended", self.process.pid)
 
     def _wait(self) -> None:
-        """Until it is gone, for a moment."""
+        """Wait up to ``_GONE_S`` seconds for the process to exit."""
         for _ in range(round(_GONE_S / _LOOK_S)):
             if self.process.poll() is not None:
                 return

@@ -1,19 +1,20 @@
-"""What a job looks like in ZooKeeper: values, read and written as JSON.
+"""This module defines the JSON records that describe a job in ZooKeeper.
 
-/jobs/<id>                        Manifest    the transaction's payload: what was uploaded
-/jobs/<id>/plan                   Plan        how it is cut into tasks; created once
-/board/<id>                       Offer       what is to be done now; workers watch it
-/jobs/<id>/<phase>/task_<i>       Attempt     its znode version is the fencing token
-/jobs/<id>/<phase>/task_<i>/done  Done        what came of it
-/jobs/<id>/result                 Result      what came of the job
-/ended/<id>                       EndedJob    all that stays when it is cleaned up; /jobs/<id> is gone then
+    /jobs/<id>                        Manifest  the upload; the payload of its transaction
+    /jobs/<id>/plan                   Plan      how the input is split into tasks; created once
+    /board/<id>                       Offer     the open tasks; workers watch it
+    /jobs/<id>/<phase>/task_<i>       Attempt   the claims; the znode version is the fencing token
+    /jobs/<id>/<phase>/task_<i>/done  Done      the task's outcome
+    /jobs/<id>/result                 Result    the job's outcome
+    /ended/<id>                       EndedJob  what remains after clean-up has deleted /jobs/<id>
 
-While a cluster is updated, workers of two releases read each other's. What can't be read and can be made
-again (a plan, an offer, what came of a task) is; what can't (an upload, a result) is left alone.
+During a rolling upgrade, workers of two releases read each other's records. An unreadable record is
+recreated if that is possible (a plan, an offer, a task's outcome). Otherwise it is left untouched (a
+manifest, a result).
 
-Anybody can write them. A record names files, tasks and phases: the files are the job's own and have names
-that we give, the tasks and phases are in its plan. That is checked here, before anything is opened. (That the
-files are as large as a record says, and have its checksum, shows when they are read.)
+Any ZooKeeper client can write these znodes, so this module validates a record before any file is opened. A
+file that a record names must belong to the job and follow our naming scheme. Its tasks and phases must be
+in the job's plan. A file's size and checksum are verified later, when the file is read.
 """
 
 import re
@@ -28,35 +29,45 @@ from app.jobs.calls import Crc32, Extension, Phase
 from app.zookeeper.record import Count, Stored, bounded
 
 Seconds = Annotated[float, Field(ge=0, allow_inf_nan=False)]
-# For people. It is copied from record to record, and a server hangs up on who sends it more than a mebibyte.
+# Human-readable text. It is limited because it is copied between records, and a ZooKeeper server disconnects
+# a client that sends more than 1 MiB.
 Words = Annotated[str, Field(max_length=2_000)]
-Phases = Annotated[list[Phase], Field(max_length=20)]  # a job has a few
+Phases = Annotated[list[Phase], Field(max_length=20)]  # a job has only a few phases
 
-RECORD = ("backup_ack", "outcome", "plan", "result")  # what stands beside the phases below a job
+RECORD = ("backup_ack", "outcome", "plan", "result")  # the children of a job's znode that are not phases
 
 _NUMBERED = re.compile(rb'\{"format":([0-9]{1,9}),')
-_ATTEMPT = re.compile(r"[0-9]{1,19}\.[0-9a-f]{1,19}")  # <epoch>.<moment>: what no other attempt has used
+_ATTEMPT = re.compile(r"[0-9]{1,19}\.[0-9a-f]{1,19}")  # <epoch>.<time>, unique to one attempt
 _ARRAY = re.compile(rf"input\.{_ATTEMPT.pattern}")
 
 
 class Newer(Malformed):
-    """A later release has written this: it is left to workers that can read it."""
+    """The record was written by a later release, and is left to workers that can read it."""
 
 
 class Record(Stored):
-    """A record of a job, with its format's number in front."""
+    """The base class of a job's records, whose JSON starts with a format number.
 
-    # One more with each change, also of a record inside. The first has no number: it is that of release 10.1,
-    # which takes no field that it doesn't know.
+    Attributes:
+        FORMAT: The format number. Increase it with every change, including changes to nested records.
+            Format 1 is written without a number, because release 10.1 rejects unknown fields.
+    """
+
     FORMAT: ClassVar[int] = 1
 
     def to_bytes(self) -> bytes:
+        """Serialize the record, with its format number first unless that is 1."""
         data = super().to_bytes()
         return data if self.FORMAT == 1 else b'{"format":%d,%b' % (self.FORMAT, data[1:])
 
     @classmethod
     def from_bytes(cls, data: bytes) -> Self:
-        """Parse a znode. Raises Newer, or else Malformed."""
+        """Parse the data of a znode.
+
+        Raises:
+            Newer: The record has a later format than this release can read.
+            Malformed: The data does not match the schema.
+        """
         if numbered := _NUMBERED.match(data):
             if (number := int(numbered[1])) > cls.FORMAT:
                 raise Newer(f"this {cls.__name__} has format {number}; this release reads up to {cls.FORMAT}")
@@ -65,27 +76,46 @@ class Record(Stored):
 
 
 class Manifest(Record):
-    """An upload: the bytes are on two disks and on the shared volume, this stands for them."""
+    """The description of an upload, whose bytes are on two workers' disks and on the shared volume.
+
+    Attributes:
+        job: The name of the job to run on the upload.
+        name: The file name that the sender gave. It is only displayed, never used as a path.
+        size: The size in bytes.
+        sha256: The SHA-256 digest of the bytes.
+    """
 
     job: Words
-    name: Words  # the file's, as its sender called it; for people only, never a path
+    name: Words
     size: Annotated[Count, Field(ge=1)]  # bytes
     sha256: Sha256
 
 
 class Plan(Record):
-    """How a job is cut. ``input`` is the array that ``Job.split`` wrote, None if tasks read the upload."""
+    """The division of a job's input into tasks.
+
+    Attributes:
+        chunk_size: The configured chunk size at the time of the split.
+        extension: The file extension of the job's output.
+        phases: The names of the phases, in order. Each phase has one task for each piece.
+        pieces: The offset, length and CRC-32 of each piece of the input.
+        about: Metadata from the split, which is passed to the later steps of the job's code.
+        input: The name of the array file that ``Job.split`` wrote, or None if tasks read the upload.
+    """
 
     chunk_size: Count
     extension: Extension
     phases: Annotated[Phases, Field(min_length=1)]
-    pieces: list[tuple[Count, Count, Crc32]]  # offset, length, crc32
+    pieces: list[tuple[Count, Count, Crc32]]
     about: dict[str, JsonValue]
     input: str | None
 
     @classmethod
     def from_bytes(cls, data: bytes) -> Self:
-        """As of any record; ``about`` is handed to the job's code, which may count with it."""
+        """Parse a plan, and validate its input's name, its phase names and ``about``.
+
+        ``about`` is checked because the job's code may compute with its values.
+        """
         plan = super().from_bytes(data)
         bounded(plan.about, data)
         if plan.input is not None and not _ARRAY.fullmatch(plan.input):
@@ -96,21 +126,36 @@ class Plan(Record):
 
 
 class Offer(Record):
-    """The tasks that are open. A new round makes every worker look again."""
+    """The list of a job's open tasks, which the master publishes on the board.
+
+    Attributes:
+        job: The name of the job.
+        code: The digest of the master's code for the job. Only workers with the same code take the tasks,
+            which excludes releases that do not know this field.
+        phase: The phase that the tasks belong to.
+        round: The number of the offer. A new round makes every worker check the tasks again.
+        input: The file that tasks read. A damaged array is replaced under another name.
+        left: The indices of the open tasks, in ascending order.
+    """
 
     FORMAT = 2
 
     job: str
-    # The job's, as its master has it: its tasks are for who has the same, and so for no earlier release.
     code: Annotated[str, Field(min_length=1)]
     phase: Phase
     round: Count
-    input: str  # the file that tasks read now: a damaged one is replaced under another name
+    input: str
     left: list[Count]
 
 
 class Attempt(Record):
-    """The attempts at one task so far: how many claims, who holds the last one, what was raised."""
+    """The attempts at one task so far.
+
+    Attributes:
+        number: The number of claims.
+        by: The worker that made the last claim.
+        errors: The messages of the exceptions that the task's code has raised.
+    """
 
     number: Count = 0
     by: Words = ""
@@ -118,10 +163,21 @@ class Attempt(Record):
 
 
 class Done(Record):
-    """A task's result: small ones in the znode (base64), others in a file on the shared volume.
+    """The outcome of a task. Exactly one of ``inline``, ``file``, ``error`` and ``damaged`` is set.
 
-    It was computed by the code that was offered. A master of a release before that can't read it, and has the
-    task done again by its own.
+    Format 2 guarantees that the result was computed by the code in the offer. A master of an earlier
+    release cannot read this format, so it has the task computed again with its own code.
+
+    Attributes:
+        by: The worker that ran the task.
+        attempt: The number of that worker's claim.
+        inline: A small result, encoded as base64.
+        file: The name of the file on the shared volume that holds a larger result.
+        size: The size of the result in bytes.
+        crc32: The checksum of the result.
+        error: The reason why the task failed permanently.
+        damaged: The input file that could not be read, or an empty string if something else was damaged.
+            The task stays open.
     """
 
     FORMAT = 2
@@ -133,11 +189,25 @@ class Done(Record):
     size: Count = 0
     crc32: Crc32 = 0
     error: Words | None = None
-    damaged: str | None = None  # the input that couldn't be read: the task stays open
+    damaged: str | None = None
 
 
 class Result(Record):
-    """A job's end."""
+    """The outcome of a job.
+
+    Attributes:
+        state: Whether the job is done or has failed.
+        job: The name of the job that was run.
+        name: The file name of the upload.
+        extension: The file extension of the output.
+        file: The name of the output file in ``results/``, or None if the job failed.
+        size: The size of the output in bytes.
+        crc32: The checksum of the output.
+        seconds: The time from the job's start to its end.
+        tasks: The number of tasks in all phases together.
+        phases: The names of the phases.
+        error: The reason why the job failed.
+    """
 
     state: Literal["done", "failed"]
     job: str
@@ -153,21 +223,32 @@ class Result(Record):
 
 
 class EndedJob(Record, Ended):
-    """What stays of a job. One that was aborted has neither manifest nor result."""
+    """The record that remains of a job after clean-up.
 
-    number: Count  # in the order of ends
-    started: Seconds  # seconds since 1970, by the store's clock
+    Attributes:
+        number: The job's position in the order in which jobs ended.
+        started: The start time in seconds since 1970.
+        manifest: The description of the upload, or None if the upload was aborted.
+        result: The job's outcome, or None if the upload was aborted.
+    """
+
+    number: Count
+    started: Seconds  # by ZooKeeper's clock, or by that of the master that took the upload
     manifest: Manifest | None = None
     result: Result | None = None
 
 
 def checked_offer(job_id: str, job: str, plan: Plan, offer: Offer) -> Offer:
-    """``offer``, if it is for tasks of this plan, on an input of this job's. Raises Malformed."""
-    places = pairwise([-1, *offer.left, len(plan.pieces)])
+    """Return ``offer`` after checking it against the job's id, name and plan.
+
+    Raises:
+        Malformed: The offer names another job, an unknown phase or task, or another job's input.
+    """
+    neighbours = pairwise([-1, *offer.left, len(plan.pieces)])
     wrong = (
         "another job" if offer.job != job
         else "an unknown phase" if offer.phase not in plan.phases
-        else "tasks that there aren't" if any(before >= index for before, index in places)
+        else "tasks that there aren't" if any(before >= index for before, index in neighbours)
         else "an input that isn't its own" if not is_input(job_id, plan, offer.input)
         else None
     )  # fmt: skip
@@ -177,7 +258,7 @@ def checked_offer(job_id: str, job: str, plan: Plan, offer: Offer) -> Offer:
 
 
 def is_input(job_id: str, plan: Plan, named: str) -> bool:
-    """Whether ``named``, relative to the volume, is what tasks of this job may read."""
+    """Return whether the job's tasks may read ``named``, a path relative to the shared volume."""
     name = rf"uploads/{re.escape(job_id)}\.[0-9a-f]{{64}}"
     if plan.input is not None:
         name = rf"jobs/{re.escape(job_id)}/{_ARRAY.pattern}"
@@ -185,9 +266,13 @@ def is_input(job_id: str, plan: Plan, named: str) -> bool:
 
 
 def checked_done(phase: str, index: int, done: Done) -> Done:
-    """``done``, if it says what came of this task: bytes, its file, a complaint or an error. Or Malformed."""
-    ways = [done.inline, done.file, done.error, done.damaged]
-    if sum(way is not None for way in ways) != 1:
+    """Return ``done`` after checking that it is a valid outcome of the given task.
+
+    Raises:
+        Malformed: It does not hold exactly one kind of outcome, or it names another task's file.
+    """
+    outcomes = [done.inline, done.file, done.error, done.damaged]
+    if sum(outcome is not None for outcome in outcomes) != 1:
         raise Malformed(f"what came of task {index} of {phase} isn't one thing")
     if done.file is not None and not re.fullmatch(rf"{re.escape(phase)}\.{index}\.[0-9]{{1,10}}", done.file):
         raise Malformed(f"task {index} of {phase} names {done.file[:60]!r}, which is no file of its own")
@@ -195,8 +280,12 @@ def checked_done(phase: str, index: int, done: Done) -> Done:
 
 
 def checked_result(job_id: str, result: Result) -> Result:
-    """``result``, if the file that it names is this job's output. Raises Malformed."""
-    # No pattern of the id: a page of jobs would take most of its time to compile them.
+    """Return ``result`` after checking that the file it names is an output of this job.
+
+    Raises:
+        Malformed: The file is not this job's output, or its presence contradicts the result's state.
+    """
+    # No regular expression contains the id, because compiling one for each job would dominate a listing.
     attempt = (result.file or "").removeprefix(f"{job_id}.").removesuffix(result.extension)
     is_own = result.file == f"{job_id}.{attempt}{result.extension}" and _ATTEMPT.fullmatch(attempt)
     if (result.state == "done") != (result.file is not None):

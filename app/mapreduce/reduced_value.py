@@ -1,11 +1,12 @@
-"""A job's reduced value, as a quorum object: ``/objects/<job>_matrix/replica_1..5``, hosted by the workers.
+"""This module stores a job's reduced value in a quorum object that the workers host.
 
-Written once by the master, read by every worker that maps with it; it can be read with two hosts gone.
-A value too large for a znode is a file on the shared volume, and the object holds its name and checksum.
+The replicas are ``/objects/<job>_matrix/replica_1..5``. The master writes the value once, and every worker
+that needs it for a map task reads it. It stays readable with two replica hosts down. A value that is too
+large for a znode goes into a file on the shared volume, and the object holds the file's name and checksum.
 
 A job that restarts with other code gets a new object under the same name. Invariant: no value of the old
-object reaches the new one. Two rules ensure that. Every store of a master is one transaction with a check of
-its epoch (the view number of Liskov & Cowling 2012), and the other workers never store anything.
+object reaches the new one. Two rules ensure that. Every write of a master is one transaction with a check
+of its epoch (the view number of Liskov & Cowling 2012), and the other workers never write anything.
 """
 
 import uuid
@@ -31,18 +32,18 @@ from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
 from app.zookeeper.record import Count
 
-# Five replicas of it travel through the store's log: a 16-bit picture's table fits, a dictionary doesn't.
+# Five replicas pass through ZooKeeper's log. The table of a 16-bit picture fits, but a dictionary does not.
 MOST_INLINE_BYTES = 256 * 1024
 TIMEOUT_S = 3.0
 _TOO_FEW = (
     f"{W} of the {N} replicas of its reduced value are needed, and fewer are served: start more workers"
 )
-# Commits what the first argument adds to a transaction.
+# Commits the operations that its first argument adds to a transaction.
 Commit = Callable[[Callable[[Any], object], zk.Deadline], Any]
 
 
 class _Elsewhere(Record):
-    """A value on the shared volume."""
+    """A reference to a value in a file on the shared volume."""
 
     # ``matrix.<attempt>``
     file: Annotated[str, Field(pattern=r"^matrix\.[0-9]{1,19}\.[0-9a-f]{1,19}$")]
@@ -92,13 +93,15 @@ class _RegisterWithoutWriteBack(Register):
 
 
 class ReducedValue:
-    """One job's reduced value. All replicas are reached by one session, so what can fail here is a host.
+    """One job's reduced value.
+
+    All replicas are reached through one ZooKeeper session, so a replica fails only when its host does.
 
     Args:
-        client: a connected client.
-        job_id: the job.
-        shared: the shared volume, for a value that is too large for a znode.
-        commit: the master's ``Primary.commit``, which fences its stores. A worker that only reads has none.
+        client: A connected ZooKeeper client.
+        job_id: The job that the value belongs to.
+        shared: The shared volume, for a value that is too large for a znode.
+        commit: The master's ``Primary.commit``, which fences its writes. A worker that only reads has none.
     """
 
     def __init__(
@@ -118,9 +121,18 @@ class ReducedValue:
     def create(
         self, commit: Commit, held: Sequence[bytes] = (encode(UNWRITTEN),) * N, served: Sequence[int] = ()
     ) -> bool:
-        """Make the object, by default unwritten; False if it is there. Raises as ``Primary.commit``.
+        """Create the quorum object.
 
-        Only who leads makes it: a deposed master's would stay for ever. ``served``: must have a live host.
+        Only the current master may create it, because nothing would remove an object that a deposed master
+        created. This method raises the same errors as ``Primary.commit``.
+
+        Args:
+            commit: The master's ``Primary.commit``.
+            held: The initial data of each replica. By default all replicas are unwritten.
+            served: The indices of the replicas that must have a live host.
+
+        Returns:
+            True if the object was created, False if it already exists.
         """
         name = paths.matrix(self._job_id)
 
@@ -140,40 +152,54 @@ class ReducedValue:
         return True
 
     def read(self) -> Slice | None:
-        """Where the value is; None before it is written. Raises Refused (too few hosts) or InDoubt."""
+        """Return the location of the value, or None if it has not been written.
+
+        Raises:
+            Refused: Too few replicas have a live host.
+            InDoubt: The outcome of the read is unknown.
+        """
         try:
             held = self._register.read()
-        except TooFewReplicas as error:  # in the same words, however many have answered: it is told once
+        except TooFewReplicas as error:  # a constant message, so that it is reported only once
             raise TooFewReplicas(_TOO_FEW) from error
         if held == UNWRITTEN:
             return None
         kind, value = held.value[:1], held.value[1:]
         if kind == b"=":
             return Slice.of(value)
-        there = _Elsewhere.from_bytes(value)
-        path = self._shared.scratch(self._job_id, there.file)
-        return Slice(size=there.size, crc32=there.crc32, file=path)
+        reference = _Elsewhere.from_bytes(value)
+        path = self._shared.scratch(self._job_id, reference.file)
+        return Slice(size=reference.size, crc32=reference.crc32, file=path)
 
     def write(self, value: Made, path: Path, create: Commit | None = None) -> Slice:
-        """Store it at W replicas, once synced if it is in ``path``. Raises Refused, InDoubt or OSError.
+        """Write the value to at least W replicas, and return its location.
 
-        ``create``: there is no object yet; it comes with its value, in a transaction that this commits.
+        Args:
+            value: The result of the job's reduce step.
+            path: The file that holds the value unless it is inline. The file is synced first.
+            create: The master's ``Primary.commit`` if the object does not exist yet. The object is then
+                created together with its value.
+
+        Raises:
+            Refused: The value was not written.
+            InDoubt: The value may have been written.
+            OSError: The file cannot be synced.
         """
         if value.inline is not None:
-            there = Slice(size=value.size, crc32=value.crc32, inline=value.inline)
-            data = b"=" + bytes(there.read())
+            location = Slice(size=value.size, crc32=value.crc32, inline=value.inline)
+            data = b"=" + bytes(location.read())
         else:
             tpool.execute(volume.sync, path)
-            there = Slice(size=value.size, crc32=value.crc32, file=path)
+            location = Slice(size=value.size, crc32=value.crc32, file=path)
             data = b">" + _Elsewhere(file=path.name, size=value.size, crc32=value.crc32).to_bytes()
         if create is None or not self._create_with(data, create):
             if create is not None:
                 self.create(create)
             self._register.write(data)
-        return there
+        return location
 
     def _create_with(self, data: bytes, commit: Commit) -> bool:
-        """All N at once, as if each that has a live host had stored it. False if that can't be done so."""
+        """Create the object with the value in every replica that has a live host. Return False on failure."""
         held, unwritten = encode(Versioned(Version(1, uuid.uuid4().hex[:12]), data)), encode(UNWRITTEN)
         hosts = set(zk.wait(self._client.get_children_async(paths.HOSTS), zk.Deadline(zk.STEP_S)))
         served = [index for index in range(1, N + 1) if str(index) in hosts]
@@ -192,6 +218,6 @@ class ReducedValue:
 
     @property
     def znodes(self) -> list[str]:
-        """In the order in which they can be deleted."""
+        """The paths of the object's znodes, in an order in which they can be deleted."""
         name = paths.matrix(self._job_id)
         return [*(paths.replica(name, index) for index in range(1, N + 1)), paths.object_root(name)]

@@ -1,9 +1,8 @@
-"""What every worker does: claim open tasks, compute them, and say what came of them.
+"""This module is the part of every worker that claims open tasks, computes them and stores their outcomes.
 
-A worker that dies leaves its locks to the end of its session; then the master offers its tasks again. A task
-may so run twice, and counts once (:mod:`app.mapreduce.claims`).
-
-(Dean & Ghemawat, OSDI 2004, section 3.3: re-execution.)
+The locks of a dead worker remain until its session expires. The master then offers its tasks again. A task
+may therefore run twice, but it counts only once (see :mod:`app.mapreduce.claims`, and re-execution in Dean
+& Ghemawat, OSDI 2004, section 3.3).
 """
 
 import logging
@@ -36,14 +35,15 @@ from app.zookeeper.roots import children
 
 log = logging.getLogger(__name__)
 
-# Tasks at a time: while one is computed the next is claimed and the last one's result is stored.
+# Concurrent tasks per job: while one is computed, the previous result is stored and the next task is claimed.
 _HANDS = 2
-# Seconds after trouble whose end no watch tells: too few hosts for a quorum read, a volume that is away.
+# Retry delay for problems whose end triggers no watch: too few hosts for a quorum read, an unavailable
+# volume.
 _BREATH_S = 0.3
-# A result up to this size stands in its znode, which saves a file: an 8-bit histogram does.
+# A result up to this size, such as an 8-bit histogram, is stored in its znode, which saves a file.
 _MOST_INLINE_BYTES = 4096
-# Before helping with the others' tasks: usually they are quick themselves, and two that want one only cost.
-# Longer for who has none: there are fewer than workers, and all of them are in hand.
+# Delay before helping with other workers' tasks, since they usually finish soon and contention is wasteful. A
+# worker without a share waits longer: there are fewer tasks than workers, and each has an owner.
 _HELP_AFTER_S, _SPARE_AFTER_S = 0.05, 0.25
 _AGAIN: tuple[type[Exception], ...] = (*zk.NO_REPLY, zk.TransactionFailed)
 _NOT_NOW: tuple[type[Exception], ...] = (*zk.NO_REPLY, Refused, InDoubt, Damaged, NoNodeError, OSError)
@@ -51,14 +51,24 @@ _NOT_NOW: tuple[type[Exception], ...] = (*zk.NO_REPLY, Refused, InDoubt, Damaged
 
 @dataclass(eq=False)
 class TaskWorker:
-    """One worker's work on one job."""
+    """One worker's processing of one job: it watches the job's offer and runs the open tasks.
+
+    Attributes:
+        _client: A connected ZooKeeper client.
+        _name: The worker's name.
+        _shared: The shared volume.
+        _computing: Runs the job's code.
+        _share: Returns the worker's position among the workers, counted from 0, and their number.
+        _on_end: Called with the job's id when the job has left the board.
+        _job_id: The job to work on.
+    """
 
     _client: KazooClient
     _name: str
     _shared: Volume
     _computing: Computing
-    _share: Callable[[], tuple[int, int]]  # its number, from 0, and how many share the work
-    _on_end: Callable[[str], None]  # the job has left the board
+    _share: Callable[[], tuple[int, int]]
+    _on_end: Callable[[str], None]
     _job_id: str
 
     def __post_init__(self) -> None:
@@ -66,7 +76,7 @@ class TaskWorker:
         self._claims = Claims(client, name, job_id, self._shared)
         self._job: str
         self._plan: Plan
-        self._is_known = False  # the job's record and plan; most jobs are over before there is need of help
+        self._is_known = False  # manifest and plan are read lazily, since most jobs end before they need help
         self._given: tuple[str, Slice] | None = None
         self._reduced_value = ReducedValue(client, job_id, self._shared)
         self._choose = random.Random()
@@ -76,26 +86,28 @@ class TaskWorker:
         self._in_hand: set[tuple[str, int]] = set()
         self._pool = eventlet.GreenPool(_HANDS)
         self._seen: tuple[str, int] | None = None  # (phase, round) of the offer that we have worked on
-        self._offered: int | None = None  # since when, as the store counts
-        self._careful = False  # something has gone wrong: tasks may have been claimed before
+        self._offered: int | None = None  # the zxid that created the offer's znode
+        self._careful = False  # set after an error, when tasks may have been claimed before
 
     def start(self) -> None:
+        """Start the job process and begin to watch the job's offer."""
         self._computing.warm()
         self._reconciler.start()
 
     def stop(self) -> None:
+        """Stop watching the offer, and kill the green threads that are running tasks."""
         self._reconciler.stop()
         self._reduced_value.close()
         for thread in list(self._pool.coroutines_running):
             eventlet.kill(thread)
 
     def wake(self) -> None:
-        """Look at all of it again, and trust nothing: something has gone wrong, or the connection is back."""
+        """Discard cached state and read the offer again, after an error or a reconnection."""
         self._seen, self._careful, self._given = None, True, None
         self._reconciler.wake()
 
     def _take_part(self) -> None:
-        """Look at what is offered, and work on it; say so when the job has left the board."""
+        """Work on the current offer if it is new, or report that the job has left the board."""
         try:
             offer = self._look()
             if offer is None:
@@ -106,27 +118,27 @@ class TaskWorker:
         except BaseException as error:
             self._seen, self._careful, self._given = None, True, None
             if isinstance(error, Malformed | Refused) and self._reconciler.woken:
-                raise NoNodeError from error  # the job is over, or has changed: no trouble, and no end of one
-            if isinstance(error, Malformed):  # look again when somebody has put it right
+                raise NoNodeError from error  # the job ended or changed, so there is no problem to report
+            if isinstance(error, Malformed):  # set watches, to retry when the records are repaired
                 wanted = [paths.job(self._job_id), paths.plan(self._job_id)]
                 zk.get_all(self._client, wanted, zk.Deadline(zk.STEP_S), self._reconciler.wake)
             raise
 
     def _look(self) -> Offer | None:
-        """What is offered now; None when the job is over. Leaves a watch. Raises Malformed."""
+        """Return the current offer, or None if the job is over, and set a watch. Raises Malformed."""
         found = zk.get(
             self._client, paths.board(self._job_id), zk.Deadline(zk.STEP_S), watch=self._reconciler.wake
         )
         if found is None:
             return None
-        if found[1].czxid != self._offered:  # anew, and perhaps by another plan
+        if found[1].czxid != self._offered:  # the offer was recreated, perhaps for another plan
             self._offered, self._seen, self._given = found[1].czxid, None, None
         if self._seen is None:
             self._is_known = False
         return Offer.from_bytes(found[0])
 
     def _learn(self) -> None:
-        """Read what doesn't change. Raises Malformed where there is no such job, or it has just ended."""
+        """Read the job's manifest and plan. Raises Malformed if the job doesn't exist or has just ended."""
         deadline = zk.Deadline(zk.STEP_S)
         records = [paths.job(self._job_id), paths.plan(self._job_id)]
         found = zk.get_all(self._client, records, deadline)
@@ -143,16 +155,18 @@ class TaskWorker:
     # -- one offer --
 
     def _work_on(self, offer: Offer) -> None:
-        """Our own share, then help with the others', until another offer comes or little is left to do."""
-        share, of = self._share()
-        share = (share + zlib.crc32(self._job_id.encode())) % of  # of many small jobs each has another first
-        own, others = shares(offer.left, share, of, self._choose)
+        """Run our own share, then help with other tasks until a new offer arrives or few are left."""
+        share, worker_count = self._share()
+        share = (
+            share + zlib.crc32(self._job_id.encode())
+        ) % worker_count  # spreads small jobs over the workers
+        own, others = shares(offer.left, share, worker_count, self._choose)
         given: Slice | None = None
         for tasks, helping in ((own, False), (others, True)):
             if helping:
                 self._reconciler.pause(_HELP_AFTER_S if own else _SPARE_AFTER_S)
             if self._reconciler.woken:
-                return  # another offer: what is left is known better
+                return  # a newer offer has a more accurate list
             if not tasks:
                 continue
             if not self._is_known:
@@ -164,11 +178,11 @@ class TaskWorker:
                         f"{offer.job} has other code here: its tasks are left to those who have it"
                     )
                 given = EMPTY if offer.phase == self._plan.phases[0] else self._reduced(offer.phase)
-            # Our own tasks are tried to the last; misses tell that there is little to help with.
+            # Try all of our own tasks, but stop helping after a few failed claims.
             order, chances = iter(tasks), [MOST_MISSES if helping else len(tasks)]
-            hand = partial(self._hand, offer, order, given, chances, helping=helping)
-            hands = [self._pool.spawn(ending, hand) for _ in range(min(_HANDS, len(tasks)))]
-            for _, error in [hand.wait() for hand in hands]:
+            runner = partial(self._hand, offer, order, given, chances, helping=helping)
+            threads = [self._pool.spawn(ending, runner) for _ in range(min(_HANDS, len(tasks)))]
+            for _, error in [runner.wait() for runner in threads]:
                 if error is not None:
                     raise error
 
@@ -183,6 +197,7 @@ class TaskWorker:
     def _hand(
         self, offer: Offer, order: Iterator[int], given: Slice, chances: list[int], *, helping: bool
     ) -> None:
+        """Run tasks from ``order``. ``chances[0]`` is the number of failed claims left to all threads."""
         for index in order:
             if self._reconciler.woken or not chances[0]:
                 return
@@ -200,41 +215,45 @@ class TaskWorker:
                 return
 
     def _do(self, offer: Offer, index: int, given: Slice, *, helping: bool) -> bool:
-        """Claim, compute, store. False if the task wasn't to be had. Raises Damaged when that is stored."""
+        """Claim a task, compute it and store its outcome. Return False if it could not be claimed.
+
+        Raises:
+            Damaged: The task could not read its data. This is raised after the report has been stored.
+        """
         is_first = offer.round == 0 and not (self._careful or helping)
         claim = self._claims.claim(offer.phase, index, is_first=is_first)
         if claim is None:
             return False
         self._in_hand.add((offer.phase, index))
-        unread: Damaged | None = None
+        damage: Damaged | None = None
         try:
             while (reason := given_up(claim.attempt)) is None:
                 try:
-                    came = self._compute(offer, claim, given)
+                    outcome = self._compute(offer, claim, given)
                     break
-                except Damaged as error:  # also OtherCode: in any case we leave the others, too
+                except Damaged as error:  # includes OtherCode; either way we stop working on this offer
                     is_input = error.index is not None and not isinstance(error, job_code.OtherCode)
-                    unread, came = error, {"damaged": offer.input if is_input else ""}
+                    damage, outcome = error, {"damaged": offer.input if is_input else ""}
                     break
                 except (Raised, Unusable) as error:
-                    # A job is a student's own code: whatever it raises is its result.
+                    # A job is a student's code, so any exception is recorded as an outcome of the task.
                     log.warning("%s: task %d of %s: %s", self._name, index, self._job_id, error)
                     claim = self._claims.raised(claim, line(error))
                 except Exception:
-                    self._claims.give_back(claim)  # a full disk, say, is no fault of the job's
+                    self._claims.give_back(claim)  # an error such as a full disk is not the job's fault
                     raise
             else:
-                came = {"error": f"{offer.job}: task {index} of {offer.phase} {reason}"}
-            self._claims.store(claim, Done(by=self._name, attempt=claim.attempt.number, **came))
-            if unread is not None:
-                raise unread
+                outcome = {"error": f"{offer.job}: task {index} of {offer.phase} {reason}"}
+            self._claims.store(claim, Done(by=self._name, attempt=claim.attempt.number, **outcome))
+            if damage is not None:
+                raise damage
             self._reconciler.goes_on()
         finally:
             self._in_hand.discard((offer.phase, index))
         return True
 
     def _compute(self, offer: Offer, claim: Claim, given: Slice) -> dict[str, Any]:
-        """What came of it, in the words of Done. Raises Damaged, OSError, or what the job's code raises."""
+        """Run a task and return the fields for its Done record. Raises as :meth:`JobProcess.call`."""
         name = f"{offer.phase}.{claim.index}.{claim.version}"
         offset, length, crc32 = self._plan.pieces[claim.index]
         call = Map(
@@ -254,12 +273,19 @@ class TaskWorker:
 
 @dataclass(eq=False)
 class TaskWorkers:
-    """A worker's part in all jobs: it watches the board, and puts hands to every job on it."""
+    """A watcher of the board that runs one :class:`TaskWorker` for every job on it.
+
+    Attributes:
+        _client: A connected ZooKeeper client.
+        _hands_for: Creates a task worker, given the callback for the job's end and the job's id.
+        _on_change: Called when work on a job starts or ends.
+        _on_end: Called with a job's id when the job has left the board.
+    """
 
     _client: KazooClient
-    _hands_for: Callable[[Callable[[str], None], str], TaskWorker]  # given what to call at its job's end
-    _on_change: Callable[[], None]  # it has begun to work on a job, or has ended
-    _on_end: Callable[[str], None]  # this job has left the board
+    _hands_for: Callable[[Callable[[str], None], str], TaskWorker]
+    _on_change: Callable[[], None]
+    _on_end: Callable[[str], None]
 
     def __post_init__(self) -> None:
         self._reconciler = Reconciler(self._client, "the board", self._look, heard=self._on_state)
@@ -268,32 +294,33 @@ class TaskWorkers:
 
     @property
     def doing(self) -> list[str]:
-        """The jobs that it works on."""
+        """The sorted ids of the jobs that this worker is working on."""
         return sorted(self._at_work)
 
     def stop(self) -> None:
+        """Stop watching the board, and stop all task workers."""
         self._reconciler.stop()
-        for hands in list(self._at_work.values()):  # each lets others run, and one of them may end
-            hands.stop()
+        for worker in list(self._at_work.values()):  # a copy, because stop() yields and a job may end
+            worker.stop()
 
     def _on_state(self, state: str) -> None:
         if state == KazooState.CONNECTED:
-            for hands in self._at_work.values():
-                hands.wake()  # watches, claims and answers may have been lost with the connection
+            for worker in self._at_work.values():
+                worker.wake()  # watches, claims and responses may have been lost with the connection
 
     def _look(self) -> None:
         deadline = zk.Deadline(zk.STEP_S)
-        found = paths.usable(children(self._client, paths.BOARD, deadline, self._reconciler.wake))
-        new = [job_id for job_id in found if job_id not in self._at_work]
-        asked = [(job_id, self._client.exists_async(paths.plan(job_id))) for job_id in new]
-        for job_id, plan in asked:
-            if zk.wait(plan, deadline) is not None:  # it comes before the offer; else that is somebody else's
-                hands = self._at_work[job_id] = self._hands_for(self._ended, job_id)
-                hands.start()
+        job_ids = paths.usable(children(self._client, paths.BOARD, deadline, self._reconciler.wake))
+        new = [job_id for job_id in job_ids if job_id not in self._at_work]
+        requests = [(job_id, self._client.exists_async(paths.plan(job_id))) for job_id in new]
+        for job_id, plan in requests:
+            if zk.wait(plan, deadline) is not None:  # our offers always have a plan, so ignore other entries
+                worker = self._at_work[job_id] = self._hands_for(self._ended, job_id)
+                worker.start()
                 self._on_change()
 
     def _ended(self, job_id: str) -> None:
         if (ended := self._at_work.pop(job_id, None)) is not None:
-            eventlet.spawn_n(ended.stop)  # not in the thread that it ends
+            eventlet.spawn_n(ended.stop)  # stop() kills the calling thread, so run it in another
             self._on_change()
             self._on_end(job_id)

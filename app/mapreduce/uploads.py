@@ -1,9 +1,12 @@
-"""Uploads on a worker's own disk: the bytes beside the transaction that stands for them.
+"""This module receives uploads and keeps them on a worker's own disk until their jobs end.
 
-An upload's transaction holds a manifest (name, size, sha256). For the protocol that is the payload; this disk
-has a copy of a manifest only together with the bytes that it names. So the protocol's promise covers them,
-unchanged: the primary has them before it publishes; the backup takes them from the shared volume, checks and
-syncs them before it acknowledges; they go when the transaction is aborted, or its job has ended.
+The payload of an upload's primary-backup transaction is only a manifest (name, size, SHA-256). The disk
+reports a copy of a manifest only if it also has the bytes that the manifest describes. The protocol's
+guarantee therefore covers those bytes without any change to the protocol:
+
+- The primary has the bytes before it publishes the transaction.
+- The backup copies them from the shared volume, verifies them and syncs them before it acknowledges.
+- The bytes are removed when the transaction is aborted or its job has ended.
 """
 
 import hashlib
@@ -35,34 +38,50 @@ from app.zookeeper.reconcile import Reconciler
 log = logging.getLogger(__name__)
 
 _RECEIVING = ".receiving-"
-# Hashed and written by a thread at once: large enough that handing it over costs little beside. All uploads
-# together wait in no more memory than this: as many as there are connections may come at once, and slowly.
+# A batch is hashed and written by a thread, and is large enough to make the handover cheap. The batches of
+# all uploads share one memory budget, because every connection may be sending a slow upload.
 _BATCH_BYTES, _LEAST_BATCH_BYTES = 1 << 20, 1 << 16
 _ALL_BATCHES_BYTES = 16 << 20
-_ABANDONED_AFTER_S = 3600.0  # longer than anybody takes from the first byte of an upload to its manifest
-# A copy of which the store has had no record for so long is needed by nobody: it never had one, or lost it.
+_ABANDONED_AFTER_S = 3600.0  # longer than any upload takes from its first byte to its manifest
+# A copy is removed when ZooKeeper has had no record of it for this long: the record never existed or was
+# lost.
 _UNKNOWN_FOR_S = 86_400.0
-# Of the largest kind, under way; and as many that wait for their jobs' end. A worker's own disk has room for
-# both (k8s/app.yaml).
+# This many uploads of the maximum size may be in progress, and as many may wait for their jobs to end. A
+# worker's own disk has room for both (k8s/app.yaml).
 MOST_AT_ONCE = 4
 _RETRY_AFTER_S = 10
-# Seconds between two looks through the whole disk, for the ends that this worker didn't hear of. An idle disk
-# costs no request.
+# Seconds between full scans of the disk, which find ended jobs that this worker missed. An empty disk causes
+# no ZooKeeper request.
 _SWEEP_S = 60.0
 
 
 class Admission:
-    """The uploads that are being taken now: as many as the worker's disk can hold."""
+    """Admission control that limits concurrent uploads to what the worker's disk can hold.
+
+    Args:
+        most_bytes: The maximum size of one upload.
+        kept_bytes: Returns the total size of the stored uploads whose jobs have not ended.
+
+    Attributes:
+        under_way: The number of uploads in progress.
+    """
 
     def __init__(self, most_bytes: int, kept_bytes: Callable[[], int]) -> None:
         self._most_bytes = most_bytes
-        self._kept_bytes = kept_bytes  # tells what the disk has of uploads whose jobs have not ended
+        self._kept_bytes = kept_bytes
         self._taken_bytes = 0
         self.under_way = 0
 
     @contextmanager
     def taking(self, size: int | None) -> Iterator[None]:
-        """One of this size, None if that is unknown. Raises Busy where all together would be too much."""
+        """Reserve room for one upload while the block runs.
+
+        Args:
+            size: The upload's size in bytes. If it is None, the maximum size is reserved.
+
+        Raises:
+            Busy: There is not enough room now.
+        """
         size = self._most_bytes if size is None else min(size, self._most_bytes)
         if max(self._taken_bytes, self._kept_bytes()) + size > MOST_AT_ONCE * self._most_bytes:
             message = "too many large uploads are under way: nothing was stored; try again later"
@@ -77,14 +96,24 @@ class Admission:
 
 
 class Spool:
-    """An upload while it is received: a file without a name that counts, hashed on the way."""
+    """A temporary file that receives an upload and hashes it on the way.
+
+    Args:
+        folder: The folder in which the file is created.
+        most_bytes: The maximum size of the upload.
+        others: All open spools, which share a memory budget. This spool is a member until it is closed.
+
+    Attributes:
+        path: The path of the temporary file.
+        size: The number of bytes received so far.
+    """
 
     def __init__(self, folder: Path, most_bytes: int, others: "set[Spool]") -> None:
         handle, name = tempfile.mkstemp(prefix=_RECEIVING, dir=folder)
         self.path = Path(name)
         self._file = os.fdopen(handle, "wb", buffering=0)
         self._most_bytes = most_bytes
-        self._others = others  # all that are being received: it is one of them until it is closed
+        self._others = others
         others.add(self)
         self._digest = hashlib.sha256()
         self._blocks: list[bytes | bytearray] = []
@@ -93,7 +122,12 @@ class Spool:
         self.size = 0
 
     def write(self, data: bytes | bytearray) -> None:
-        """Take more bytes. Raises TooLarge or OSError."""
+        """Append bytes to the upload.
+
+        Raises:
+            TooLarge: The upload exceeds the maximum size.
+            OSError: The disk cannot store it.
+        """
         self.size += len(data)
         if self.size > self._most_bytes:
             raise TooLarge(f"an upload may have {self._most_bytes >> 20} MiB: send a smaller file")
@@ -104,20 +138,25 @@ class Spool:
             self._flush()
 
     def finish(self) -> None:
-        """All is here: after this, ``size`` and ``sha256`` are final. Not yet synced. Raises OSError."""
+        """Write the remaining bytes without syncing. ``size`` and ``sha256`` are then final.
+
+        Raises:
+            OSError: The disk cannot store the upload.
+        """
         self._flush(last=True)
         self._stored()
 
     @property
     def sha256(self) -> str:
+        """The SHA-256 digest of the bytes written so far, in hexadecimal."""
         return self._digest.hexdigest()
 
     def close(self) -> None:
-        """Drop it, unless it has been moved to its place. What can't be dropped goes at the next start."""
+        """Delete the temporary file unless it has been renamed. If that fails, the next start deletes it."""
         self._others.discard(self)
         if self._storing is not None:
             self._storing.wait()
-        with suppress(OSError):  # or a stored upload would be answered as refused
+        with suppress(OSError):  # otherwise a stored upload would be reported as refused
             self._file.close()
             self.path.unlink(missing_ok=True)
 
@@ -126,7 +165,7 @@ class Spool:
         self._stored()
         blocks, self._blocks, self._waiting = self._blocks, [], 0
         self._storing = eventlet.spawn(ending, partial(tpool.execute, self._store, blocks, last))
-        eventlet.sleep(0)  # else it would begin only when we wait for it
+        eventlet.sleep(0)  # let the thread start now, not when we wait for it
 
     def _stored(self) -> None:
         """Wait for the block under way. Raises OSError if it could not be written."""
@@ -135,16 +174,23 @@ class Spool:
             raise error
 
     def _store(self, blocks: list[bytes | bytearray], last: bool) -> None:
-        view = memoryview(b"".join(blocks))  # one large step: each small one would fight for the GIL
+        view = memoryview(b"".join(blocks))  # one large block, as each small one would contend for the GIL
         self._digest.update(view)
         while view:
             view = view[self._file.write(view) :]
         if last:
-            self._file.close()  # on Windows no file gets a name while it is open
+            self._file.close()  # Windows cannot rename an open file
 
 
 class UploadDisk(Disk):
-    """A worker's disk: the manifests that the protocol copies, and beside them the uploads."""
+    """A worker's own disk, which holds the manifests that the protocol replicates and their uploads.
+
+    The constructor removes incomplete files that an earlier process left behind.
+
+    Args:
+        folder: The worker's private folder.
+        shared: The shared volume, through which uploads reach other workers.
+    """
 
     def __init__(self, folder: Path, shared: Volume) -> None:
         super().__init__(folder / "copies")
@@ -152,22 +198,22 @@ class UploadDisk(Disk):
         self._blobs = folder / "uploads"
         self._receiving = set[Spool]()
         self._blobs.mkdir(parents=True, exist_ok=True)
-        volume.sync(self._blobs)  # else the power may take it, with all uploads
+        volume.sync(self._blobs)  # otherwise a power failure could lose the folder with all uploads
         for unfinished in [*self._blobs.glob(f"{_RECEIVING}*"), *self._blobs.glob(f"*{volume.PART}")]:
-            unfinished.unlink(missing_ok=True)  # one process to a disk, and it has just begun
+            unfinished.unlink(missing_ok=True)  # safe, because no other process uses this disk
         for job_id in paths.usable(self.kept()):
-            self.drop(job_id)  # unless a manifest says that it was synced
+            self.drop(job_id)  # only an upload with a manifest is known to be synced
 
     def spool(self, most_bytes: int) -> Spool:
-        """A new upload is about to be received. Raises OSError."""
+        """Return a spool for a new upload of at most ``most_bytes``. Raises OSError."""
         return Spool(self._blobs, most_bytes, self._receiving)
 
     def blob(self, job_id: str, sha256: str) -> Path:
-        """This worker's own copy of an upload."""
+        """Return the path of this worker's own copy of an upload."""
         return self._blobs / f"{paths.checked(job_id)}.{sha256}"
 
     def name(self, spool: Spool, job_id: str) -> None:
-        """What was received is this job's upload. Not yet synced."""
+        """Rename a spool's file to make it this worker's copy of the job's upload. It is not synced yet."""
         spool.path.replace(self.blob(job_id, spool.sha256))
 
     def restore(self, spool: Spool, job_id: str, manifest: Manifest) -> None:
@@ -184,19 +230,24 @@ class UploadDisk(Disk):
         """
         blob = self.blob(job_id, manifest.sha256)
         if not volume.is_whole(blob, manifest.size, manifest.sha256):
-            volume.sync(spool.path)  # before it has the name: a copy with a manifest counts as synced
+            volume.sync(spool.path)  # before the rename, since a copy with a manifest counts as synced
             self.name(spool, job_id)
             volume.sync(blob)
         self.whole(job_id, manifest)
 
-    # -- as the protocol's disk --
+    # -- the Disk interface that the protocol uses --
 
     def save(self, job_id: str, payload: bytes) -> bool:
-        """As of any disk; or raises PayloadUnavailable, where the bytes can't be fetched."""
+        """Fetch the upload that a manifest describes, then save the manifest as ``Disk.save`` does.
+
+        Raises:
+            PayloadUnavailable: The upload cannot be fetched.
+        """
         self.fetch(job_id, payload)
         return super().save(job_id, payload)
 
     def load(self, job_id: str, digest: str) -> bytes | None:
+        """Return a saved manifest, or None if the manifest or its upload is missing."""
         payload = super().load(job_id, digest)
         if payload is None:
             return None
@@ -204,11 +255,17 @@ class UploadDisk(Disk):
         return payload if _has(self.blob(job_id, manifest.sha256), manifest.size) else None
 
     def discard(self, job_id: str, digest: str) -> None:
+        """Remove a manifest, and remove the job's upload if no other manifest of the job remains."""
         super().discard(job_id, digest)
         self.drop(job_id)
 
     def fetch(self, job_id: str, payload: bytes) -> None:
-        """Have a manifest's bytes, perhaps from the shared volume. Raises OSError, or PayloadUnavailable."""
+        """Copy the upload that the manifest ``payload`` describes from the shared volume, unless it is here.
+
+        Raises:
+            PayloadUnavailable: The shared copy is missing or damaged.
+            OSError: This disk cannot store the upload.
+        """
         manifest = Manifest.from_bytes(payload)
         blob = self.blob(job_id, manifest.sha256)
         if not _has(blob, manifest.size):
@@ -219,28 +276,28 @@ class UploadDisk(Disk):
                 raise PayloadUnavailable(f"is our shared folder the one of all workers? {error}") from error
 
     def drop(self, job_id: str) -> None:
-        """Remove bytes that no manifest stands for: it was discarded, or their submission was refused."""
+        """Remove a job's upload if it has no manifest, as after a discard or a refused submission."""
         if not any(self.folder.glob(f"{paths.checked(job_id)}.*")):
             for blob in self._blobs.glob(f"{job_id}.*"):
                 blob.unlink(missing_ok=True)
 
-    # -- when the protocol needs a copy no more --
+    # -- clean-up and repair --
 
     def forget(self, job_id: str) -> None:
-        """The job has ended: neither the manifest nor its bytes are needed any more."""
+        """Remove the manifest and the upload of a job that has ended."""
         for copy in self.folder.glob(f"{paths.checked(job_id)}.*"):
             copy.unlink(missing_ok=True)
         self.drop(job_id)
 
     def share(self, job_id: str) -> None:
-        """Its job goes on. If the shared copy is lost or damaged, its master may have no other: use ours."""
+        """Restore a lost or damaged shared copy from our own, because the master may have no other copy."""
         for blob in self._blobs.glob(f"{paths.checked(job_id)}.*"):
             shared, described = self._shared.uploads / blob.name, (blob.stat().st_size, blob.suffix[1:])
             if not volume.is_whole(shared, *described):
                 volume.copy(blob, shared, described)
 
     def drop_abandoned(self) -> None:
-        """Remove bytes that have had no manifest for long: their primary died before it published any."""
+        """Remove old uploads without a manifest, whose primary died before it published one."""
         for blob in self._blobs.iterdir():
             try:
                 if blob.name[0] != "." and time.time() - blob.stat().st_mtime > _ABANDONED_AFTER_S:
@@ -250,12 +307,12 @@ class UploadDisk(Disk):
                 log.info("%s is not removed: %r", blob.name, error)
 
     def kept(self) -> set[str]:
-        """The ids of all jobs of which something is here."""
-        here = [*self._blobs.iterdir(), *self.folder.iterdir()]
-        return {path.name.partition(".")[0] for path in here if path.name[0] != "."}
+        """Return the ids of all jobs that have a manifest or an upload on this disk."""
+        entries = [*self._blobs.iterdir(), *self.folder.iterdir()]
+        return {path.name.partition(".")[0] for path in entries if path.name[0] != "."}
 
     def kept_bytes(self) -> int:
-        """What all uploads here come to, but for those that are being received."""
+        """Return the total size of the uploads on this disk, excluding those still being received."""
         total = 0
         for blob in self._blobs.iterdir():
             with suppress(FileNotFoundError):  # its job has just ended
@@ -263,7 +320,12 @@ class UploadDisk(Disk):
         return total
 
     def whole(self, job_id: str, manifest: Manifest) -> Path:
-        """Its shared copy, put right from our own. Raises Damaged if ours is no better, or OSError."""
+        """Return the path of an upload's shared copy, after repairing it from our own copy if necessary.
+
+        Raises:
+            Damaged: Both copies are missing or damaged.
+            OSError: The shared volume cannot be written.
+        """
         shared = self._shared.upload(job_id, manifest.sha256)
         if not volume.is_whole(shared, manifest.size, manifest.sha256):
             volume.copy(self.blob(job_id, manifest.sha256), shared, (manifest.size, manifest.sha256))
@@ -271,7 +333,7 @@ class UploadDisk(Disk):
 
 
 def _has(path: Path, size: int) -> bool:
-    """Whether a file of this size is there. That its bytes are right was checked when it was written."""
+    """Return whether a file of this size exists. Its content was verified when it was written."""
     try:
         return path.stat().st_size == size
     except FileNotFoundError:
@@ -279,9 +341,10 @@ def _has(path: Path, size: int) -> bool:
 
 
 class Sweeper:
-    """Drops a worker's copies as their jobs end; and now and then, those of whose end it didn't hear.
+    """A background task that removes a worker's copies of uploads when their jobs end.
 
-    Until then it sees that the shared volume has them.
+    A periodic scan finds the jobs whose end the worker missed. For a job that has not ended, the sweeper
+    makes sure that the shared volume has an intact copy.
     """
 
     def __init__(self, client: KazooClient, disk: UploadDisk) -> None:
@@ -289,12 +352,12 @@ class Sweeper:
         self._disk = disk
         self._ended: set[str] = set()  # the jobs that are still to be checked
         self._full_sweep = zk.Deadline(0.0)  # when all copies on this disk are next checked
-        self._unknown: dict[str, float] = {}  # since when the store has had no record of them
+        self._unknown: dict[str, float] = {}  # when each job was first found to have no record
         self._reconciler = Reconciler(client, "copies of uploads", self._sweep, recheck_s=_SWEEP_S)
         self.start, self.stop = self._reconciler.start, self._reconciler.stop
 
     def job_ended(self, job_id: str) -> None:
-        """A job has left the board: if it has ended, our copy of its upload may go."""
+        """Schedule a check of a job that has left the board, to remove its upload if the job has ended."""
         if self._disk.may_hold(job_id):
             self._ended.add(job_id)
             self._reconciler.wake()
@@ -305,7 +368,7 @@ class Sweeper:
         self._reconciler.wake()
 
     def _sweep(self) -> None:
-        """Without a reply this is done again soon, with the jobs that are left."""
+        """Check the pending jobs. If ZooKeeper doesn't reply, the remaining jobs are retried soon."""
         try:
             # The deadline matters on a busy worker, where jobs end so often that the timer never fires.
             if not self._ended or self._full_sweep.passed:
@@ -319,19 +382,22 @@ class Sweeper:
             return
         for job_id in job_ids:
             try:
-                # In its turn: somebody may be sending it again, and rely on what is here.
+                # Hold the lock, because a repeated upload may be relying on this copy.
                 with self._disk.locks.hold(job_id):
                     if self._is_over(job_id):
                         self._unknown.pop(job_id, None)
                         tpool.execute(self._disk.forget, job_id)
-                    elif job_id not in self._unknown:  # else it would lie there for nobody
+                    elif job_id not in self._unknown:  # without a record, nothing would use the shared copy
                         tpool.execute(self._disk.share, job_id)
             except (Malformed, Damaged, OSError) as error:
                 log.info("the copy of %s stays for now: %r", job_id, error)
             self._ended.discard(job_id)
 
     def _is_over(self, job_id: str) -> bool:
-        """Its payload has been used, or never will be: a master deposed before that decision isn't told."""
+        """Return whether a job's upload has been used or never will be.
+
+        Aborts are checked too, because a master that was deposed before the decision is not notified.
+        """
         deadline = zk.Deadline(zk.STEP_S)
         if is_used(self._client, job_id, deadline):
             return True

@@ -1,11 +1,14 @@
-"""The shared volume: large arrays go through it, and never through a znode.
+"""This module manages the shared volume, which carries the data that is too large for a znode.
 
-ZooKeeper can't fence a volume: a paused worker may write long after its task was given to another. So every
-file carries its attempt in its name, is complete before the transaction that names it, and is never opened
-for writing again; a file that no record names doesn't count. An upload and a job's output are synced before
-they are named. A decoded picture or a task's result is not: its record has its checksum, and what
-a power failure takes is noticed when it is read, and made again (``app.jobs.files``).
-All of it blocks; a caller with green threads runs it in ``tpool``.
+ZooKeeper cannot fence a volume: a paused worker may write long after its task was given to another worker.
+Every file therefore has its attempt in its name, is complete before the transaction that refers to it, and
+is never opened for writing again. A file that no record refers to is ignored.
+
+Uploads and job outputs are synced before a record refers to them. Decoded pictures and task results are
+not. Their records hold a checksum, so data lost in a power failure is detected on reading and computed
+again (see ``app.jobs.files``).
+
+The file operations here block, so a caller in a green thread runs them in ``tpool``.
 """
 
 import hashlib
@@ -26,12 +29,19 @@ from app.zookeeper import paths
 
 log = logging.getLogger(__name__)
 
-_BLOCK_BYTES = 1 << 20  # large enough that Python's part vanishes beside it
-PART = ".part"  # how the name of a copy ends that isn't whole yet
+_BLOCK_BYTES = 1 << 20  # large enough to make Python's overhead negligible
+PART = ".part"  # the suffix of an incomplete copy
 
 
 class Volume:
-    """Where things stand on the shared volume."""
+    """The layout of the shared volume. The constructor creates missing folders.
+
+    Attributes:
+        folder: The root of the volume.
+        uploads: The folder with the shared copies of uploads.
+        jobs: The folder with one subfolder of intermediate files for each job.
+        results: The folder with the jobs' outputs.
+    """
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -39,43 +49,46 @@ class Volume:
         self._kept = folder / "kept"
         for part in (self.uploads, self.jobs, self.results):
             part.mkdir(parents=True, exist_ok=True)
-        fsync(folder)  # what stands in them is no safer than their names
+        fsync(folder)  # synced files would be lost if the entries of their folders were not synced
 
     def upload(self, job_id: str, sha256: str) -> Path:
-        """The shared copy of an upload."""
+        """Return the path of the shared copy of an upload."""
         return self.uploads / f"{paths.checked(job_id)}.{sha256}"
 
     def scratch(self, job_id: str, name: str) -> Path:
-        """A file that goes with its job."""
+        """Return the path of an intermediate file, which is removed when its job is cleaned up."""
         return self.jobs / paths.checked(job_id) / paths.checked(name)
 
     def result(self, name: str) -> Path:
+        """Return the path of the output file with this name."""
         return self.results / paths.checked(name)
 
     def second_name(self, name: str) -> None:
-        """Name a result in ``kept/`` as well, if somebody has made that folder before going back to 10.0.
+        """Create a hard link to a result in ``kept/``, if that folder exists.
 
-        That release removes from ``results/`` what it has no record of.
+        An operator creates the folder before a downgrade to release 10.0, because that release removes the
+        files in ``results/`` that it has no record of.
         """
         if self._kept.is_dir():
             try:
                 (self._kept / name).hardlink_to(self.result(name))
             except FileExistsError:
                 return
-            except OSError as error:  # some volumes know no second names: the result is whole all the same
+            except OSError as error:  # some volumes have no hard links; the result itself is intact
                 log.warning("%s has no second name, and 10.0 would remove it: %s", name, error)
 
     def names_of(self, result: str) -> list[Path]:
+        """Return the paths that a result may have: in ``results/``, and its hard link in ``kept/``."""
         return [self.result(result), self._kept / result]
 
     def forget_outputs(self, job_id: str, but: str | None) -> None:
-        """Remove outputs that attempts have left, ``but`` for the one that was named."""
+        """Remove the output files of all attempts at a job, except the file named ``but``."""
         for path in self.results.glob(f"{paths.checked(job_id)}.*"):
             if path.name != but:
                 path.unlink(missing_ok=True)
 
     def forget(self, job_id: str) -> None:
-        """Remove what a job has left beside its result."""
+        """Remove a job's upload and intermediate files, but not its result."""
         with suppress(FileNotFoundError):
             shutil.rmtree(self.jobs / paths.checked(job_id))
         for upload in self.uploads.glob(f"{paths.checked(job_id)}.*"):
@@ -83,10 +96,19 @@ class Volume:
 
 
 def copy(source: Path, target: Path, described: tuple[int, str] | None = None) -> None:
-    """Copy a file by the kernel; it appears whole, and synced, also when others copy the same.
+    """Copy a file atomically and sync it. The kernel does the copying.
 
-    ``described``: the size in bytes and the sha256 that it must have; without them, who relies on it checks.
-    Raises Damaged if ``source`` is missing, unreadable or another one, or OSError; then nothing is left.
+    Concurrent copies to the same target are safe. A failed copy leaves no partial file.
+
+    Args:
+        source: The file to copy.
+        target: The path of the copy.
+        described: The expected size in bytes and SHA-256 digest. Without them, the reader of the copy has
+            to verify it.
+
+    Raises:
+        Damaged: ``source`` is missing or unreadable, or does not match ``described``.
+        OSError: The target cannot be written.
     """
     part = target.with_name(f"{target.name}.{uuid.uuid4().hex[:8]}{PART}")
     with new_file(part):
@@ -98,17 +120,17 @@ def copy(source: Path, target: Path, described: tuple[int, str] | None = None) -
             if _is_readable(source):
                 raise  # the target's disk has failed
             raise Damaged(f"{source.name} can't be read: {error.strerror}") from error
-        with _syncing(part):  # what was copied is what is checked; the disk writes it meanwhile
-            whole = described is None or is_whole(part, *described)
-        if not whole:
+        with _syncing(part):  # verify the copy, not the source, while it is being synced
+            intact = described is None or is_whole(part, *described)
+        if not intact:
             raise Damaged(f"{source.name} is damaged: its size or its bytes are other ones")
         part.replace(target)
-    with new_file(target):  # whoever finds it takes it for synced
+    with new_file(target):  # readers assume that an existing target is synced
         fsync(target.parent)
 
 
 def is_whole(path: Path, size: int, sha256: str) -> bool:
-    """Whether a file is there, byte for byte. A file that can't be read counts as damaged."""
+    """Return whether a file has the given size and SHA-256 digest. An unreadable file counts as damaged."""
     try:
         with path.open("rb") as handle:
             same_size = os.fstat(handle.fileno()).st_size == size
@@ -118,7 +140,7 @@ def is_whole(path: Path, size: int, sha256: str) -> bool:
 
 
 def _is_readable(path: Path) -> bool:
-    """Whether a file can be read to its end. The error of a failed copy doesn't say which side failed."""
+    """Return whether a file can be read to its end. A failed copy doesn't report which side failed."""
     try:
         with path.open("rb") as handle:
             while handle.read(_BLOCK_BYTES):
@@ -129,7 +151,7 @@ def _is_readable(path: Path) -> bool:
 
 
 def settle(path: Path) -> tuple[int, int]:
-    """Bring a file to the disk, and describe it meanwhile: its size in bytes, and its crc32."""
+    """Sync a file, and return its size in bytes and its CRC-32, which are computed during the sync."""
     size, crc32 = 0, 0
     block = memoryview(bytearray(_BLOCK_BYTES))
     with _syncing(path), path.open("rb", buffering=0) as handle:
@@ -140,17 +162,17 @@ def settle(path: Path) -> tuple[int, int]:
 
 @contextmanager
 def _syncing(path: Path) -> Iterator[None]:
-    """The file is on the disk when the block has ended; the disk is at it while the block runs."""
-    with ThreadPoolExecutor(1) as other:
+    """Sync a file in another thread while the block runs, and wait for the sync when the block ends."""
+    with ThreadPoolExecutor(1) as executor:
         try:
-            synced = other.submit(sync, path).result
-        except RuntimeError:  # no thread can start here, as in a browser's tab
+            synced = executor.submit(sync, path).result
+        except RuntimeError:  # threads are unavailable, as in the browser
             synced = partial(sync, path)
         yield
         synced()
 
 
 def sync(path: Path) -> None:
-    """Bring a file that somebody has written, and its name, to the disk."""
+    """Flush a file and its directory entry to disk."""
     fsync(path)
     fsync(path.parent)
