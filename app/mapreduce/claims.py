@@ -69,7 +69,7 @@ def given_back(attempt: Attempt) -> Attempt:
 
 
 def rest_s(attempt: Attempt) -> float:
-    """Return the backoff in seconds between the last claim and the next one."""
+    """Return the backoff in seconds after the last claim. Claims that were given back don't count."""
     lost = min(attempt.number, MOST_CLAIMS) - _AT_ONCE
     return _REST_S * 2**lost if lost > 0 else 0.0
 

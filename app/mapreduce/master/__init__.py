@@ -1,1 +1,1 @@
-"""The master's part: taking uploads, and seeing every job to its end."""
+"""This package is the master's part of the engine: it accepts uploads and runs every job to its end."""

@@ -1,4 +1,8 @@
-"""What a job's master writes for the workers: a znode for each task, and on the board which are open."""
+"""This module writes a job's tasks to ZooKeeper and publishes the open ones to the workers.
+
+Each task has a znode. The board (``/board``) is the task queue: it holds one offer for each running job,
+and the offer lists the job's open tasks.
+"""
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -14,53 +18,85 @@ from app.mapreduce.records import RECORD, Attempt, Offer, Plan
 from app.zookeeper import client as zk, paths
 from app.zookeeper.roots import children, make_missing
 
-# Rounds of an epoch that begins on a board that can't be read, or on claimed tasks: above those that workers
-# may have seen, and not the first, in which they take every task for unclaimed.
+# A master that finds an unreadable offer, or tasks that have been claimed, starts at round epoch * _ROUNDS.
+# That is above any round that workers have seen. It is also not round 0, in which workers assume that no task
+# has been claimed.
 _ROUNDS = 1 << 20
 _BLANK = Attempt().to_bytes()
 _WINDOW = 200  # tasks in one transaction
 
 
 class Board:
-    """One job's place on it, and its tasks, under one master."""
+    """One master's access to the tasks and the offer of one job.
+
+    The methods that write raise the same errors as ``Primary.commit``.
+
+    Args:
+        resources: The master's resources.
+        job_id: The job that the tasks belong to.
+        new: The state of a job that this master has just accepted, or None for a resumed job.
+
+    Attributes:
+        offered: The offer that is on the board, or None if there is none or it is unknown.
+        code: The digest of the code that computes the plan's tasks. It is empty until it is known.
+    """
 
     def __init__(self, resources: Resources, job_id: str, new: NewJob | None) -> None:
         self._client, self._primary = resources.client, resources.primary
         self._job_id = job_id
         self._new = new
         self._path = paths.board(job_id)
-        self._whole: set[str] = set()  # phases whose tasks are all there
-        self._begins_anew = False  # on tasks that have been claimed
-        self.offered: Offer | None = None  # what the board says, as far as we know
-        self.code = ""  # the job's, by which the tasks of its plan are done, once that is known
+        self._whole: set[str] = set()  # phases whose task znodes all exist
+        self._begins_anew = False  # whether the job restarts on tasks that have been claimed before
+        self.offered: Offer | None = None
+        self.code = ""
 
     # -- tasks --
 
     def add_first_tasks(self, plan: Plan, transaction: Any) -> None:
-        """The first of each phase come with the plan, or not at all: those of a small job are all."""
+        """Add the creation of each phase and its first tasks to the transaction that stores the plan.
+
+        For a small job, these are all of its tasks.
+        """
         for phase in plan.phases:
             transaction.create(paths.phase(self._job_id, phase))
             self._add_tasks(phase, range(min(len(plan.pieces), _WINDOW)), transaction)
         self._whole.update(plan.phases if len(plan.pieces) <= _WINDOW else ())
 
     def first_offer(self, job: str, code: str, plan: Plan, named: str) -> Offer | None:
-        """Of a new job's first phase, if all its tasks come with the plan: then it comes with them, too."""
+        """Return the first offer of a new job, to be stored in the same transaction as its plan.
+
+        Args:
+            job: The name of the job.
+            code: The digest of the job's code.
+            plan: The job's plan.
+            named: The input file, relative to the shared volume.
+
+        Returns:
+            The offer, or None if the job has too many tasks to create them all with the plan.
+        """
         if len(plan.pieces) > _WINDOW:
             return None
         left = [*range(len(plan.pieces))]
         return Offer(job=job, code=code, phase=plan.phases[0], round=0, input=named, left=left)
 
     def make_tasks(self, plan: Plan, phase: str, *, again: bool = False) -> None:
-        """Those that are missing; ``again``: somebody may have deleted some. Raises as Primary.commit."""
+        """Create the missing task znodes of a phase.
+
+        Args:
+            plan: The job's plan.
+            phase: The name of the phase.
+            again: Check even a phase that was complete, because another client may have deleted tasks.
+        """
         if phase in self._whole and not again:
             return
         deadline, root = zk.Deadline(4 * zk.STEP_S), paths.phase(self._job_id, phase)
-        there = set[str]()
+        existing = set[str]()
         try:
-            there.update(zk.wait(self._client.get_children_async(root), deadline))
-        except NoNodeError:  # somebody has deleted it: it came with the plan
+            existing.update(zk.wait(self._client.get_children_async(root), deadline))
+        except NoNodeError:  # it was created with the plan, so another client deleted it
             self._primary.commit(lambda transaction: transaction.create(root), deadline)
-        missing = [index for index in range(len(plan.pieces)) if f"task_{index}" not in there]
+        missing = [index for index in range(len(plan.pieces)) if f"task_{index}" not in existing]
         for begin in range(0, len(missing), _WINDOW):
             add = partial(self._add_tasks, phase, missing[begin : begin + _WINDOW])
             self._primary.commit(add, deadline)
@@ -71,10 +107,11 @@ class Board:
             transaction.create(paths.task(self._job_id, phase, index), _BLANK)
 
     def clear(self) -> None:
-        """Take away what came of a plan that is about to be replaced; only while we lead. As Primary.commit.
+        """Remove the offer, the reduced value and the task results of a plan that is about to be replaced.
 
-        First the offer, so that those who work by it hear of it. The tasks stay, with another token each:
-        what is still computed by that plan doesn't count.
+        The offer is removed first, so that the workers are notified. The task znodes stay but get new
+        fencing tokens, so results that are still being computed for the old plan are rejected. Every
+        change is checked against the master's epoch.
         """
         deadline, versions = zk.Deadline(4 * zk.STEP_S), dict[str, int]()
         zk.wait(self._client.sync_async(paths.JOBS), deadline)
@@ -91,11 +128,11 @@ class Board:
         ]
         for task, found in zip(tasks, zk.get_all(self._client, tasks, deadline), strict=True):
             versions[task] = found[1].version if found else 0
-        # Whoever has claimed one since then makes this fail: it is done again.
+        # A claim made since the versions were read makes this fail, and the caller retries.
         self._replace(sorted(zk.subtree(self._client, tasks, deadline)), versions, deadline)
 
-    def _replace(self, there: list[str], versions: Mapping[str, int], deadline: zk.Deadline) -> None:
-        """Delete these, but for those that have a version: they are blank again."""
+    def _replace(self, znodes: list[str], versions: Mapping[str, int], deadline: zk.Deadline) -> None:
+        """Delete the given znodes, except that those in ``versions`` are reset to a blank attempt record."""
 
         def build(batch: list[str], transaction: Any) -> None:
             for path in batch:
@@ -104,13 +141,15 @@ class Board:
                 else:
                     transaction.delete(path)
 
-        for begin in range(0, len(there), _WINDOW):
-            self._primary.commit(partial(build, there[begin : begin + _WINDOW]), deadline)
+        for begin in range(0, len(znodes), _WINDOW):
+            self._primary.commit(partial(build, znodes[begin : begin + _WINDOW]), deadline)
 
     def remove(self) -> None:
-        """The job has ended: take away its tasks, and what it has offered. Costs by what it removes.
+        """Delete the tasks and the offer of a job that has ended. The cost is proportional to their number.
 
-        Raises one of zk.NO_REPLY, or NotEmptyError where somebody adds to it.
+        Raises:
+            NotEmptyError: Another client is adding znodes to the job.
+            zk.NO_REPLY: ZooKeeper did not reply.
         """
         deadline = zk.Deadline(4 * zk.STEP_S)
         board = self._client.exists_async(self._path)
@@ -118,7 +157,7 @@ class Board:
             below = zk.wait(self._client.get_children_async(paths.job(self._job_id)), deadline)
             for phase in set(paths.usable(below)).difference(RECORD):
                 self._remove_phase(paths.phase(self._job_id, phase), deadline)
-        if zk.wait(board, deadline) is not None:  # rarely: its end has taken it away
+        if zk.wait(board, deadline) is not None:  # rare: storing the result normally removes the offer
             zk.delete_all(self._client, [self._path], deadline)
 
     def _remove_phase(self, root: str, deadline: zk.Deadline) -> None:
@@ -135,7 +174,7 @@ class Board:
     # -- the offer --
 
     def last(self) -> Offer | None:
-        """What this master, or the one before it, has offered; None if nothing, or nobody can read it."""
+        """Return the last offer of this master or an earlier one, or None if it is missing or unreadable."""
         if self.offered is None:
             try:
                 found = zk.get(self._client, self._path, zk.Deadline(zk.STEP_S))
@@ -145,38 +184,45 @@ class Board:
         return self.offered
 
     def offer(self, job: str, phase: str, named: str, left: list[int]) -> None:
-        """Say that these tasks are open, on this input; every worker hears of it. As Primary.commit.
+        """Publish the open tasks of a phase, which notifies every worker.
 
-        Raises OtherCode where we couldn't do them, either.
+        Args:
+            job: The name of the job.
+            phase: The name of the phase.
+            named: The input file, relative to the shared volume.
+            left: The indices of the open tasks.
+
+        Raises:
+            OtherCode: The job's code has changed, so even this worker could not run the tasks.
         """
         job_code.check(job, self.code, job_code.files())
         is_first = self._new is not None and self._new.first("offer")
         if is_first and self.offered and (self.offered.phase, self.offered.left) == (phase, left):
-            return  # it came with the plan
-        before = self.last()
-        there = before is not None or self.is_there()
+            return  # this offer was stored with the plan
+        previous = self.last()
+        exists = previous is not None or self.is_there()
         number = 0
-        if before and (before.phase == phase or before.round >= _ROUNDS):
-            number = before.round + 1
-        elif self._begins_anew or (there and before is None):
+        if previous and (previous.phase == phase or previous.round >= _ROUNDS):
+            number = previous.round + 1
+        elif self._begins_anew or (exists and previous is None):
             number = self._primary.epoch.number * _ROUNDS
         offer = Offer(job=job, code=self.code, phase=phase, round=number, input=named, left=left)
 
         def build(transaction: Any) -> None:
-            if there:
+            if exists:
                 transaction.set_data(self._path, offer.to_bytes())
             else:
                 transaction.create(self._path, offer.to_bytes())
 
-        self.offered = None  # until the reply, what the board says is unknown
-        if not there:
+        self.offered = None  # the board's content is unknown until the reply arrives
+        if not exists:
             make_missing(self._client, [paths.BOARD])
         self._primary.commit(build, zk.Deadline(zk.STEP_S))
         self.offered = offer
 
     def is_there(self) -> bool:
-        """Whether the job is on it. Raises one of zk.NO_REPLY."""
+        """Return whether the job is on the board. Raises one of ``zk.NO_REPLY``."""
         if self.offered is not None:
             return True
-        asked = self._client.exists_async(self._path)
-        return zk.wait(asked, zk.Deadline(zk.STEP_S)) is not None
+        request = self._client.exists_async(self._path)
+        return zk.wait(request, zk.Deadline(zk.STEP_S)) is not None

@@ -1,8 +1,8 @@
-"""What ends a job, and what keeps it waiting.
+"""This module separates the errors that fail a job from those that only delay it.
 
-A job fails only of what will never end by itself: what its own code raises each time, or says of its input.
-All else is waited for, minutes or days, and told meanwhile: too few workers, a full disk, a volume that is
-away, a znode that can't be read, and an error of ours.
+A job fails only on a permanent error, such as code that raises an exception every time or rejects its
+input. For any other error the master reports the cause and waits, for minutes or for days. Examples are
+too few workers, a full disk, an unavailable volume, an unreadable znode and a bug in this project.
 """
 
 from kazoo.exceptions import NoNodeError, NotEmptyError
@@ -11,16 +11,16 @@ from app.errors import LessonError
 from app.jobs.files import Damaged
 from app.zookeeper import client as zk
 
-# Their words are enough; of any other error we want to know where it was raised.
+# For these expected errors the message is enough. Any other error is logged with its traceback.
 FORESEEN = (LessonError, OSError, Damaged, zk.TransactionFailed, NoNodeError, NotEmptyError)
 
 
 class Failed(Exception):
-    """The job can't be done; the message says why, for its user."""
+    """The job has failed permanently. The message tells its user why."""
 
 
 def plain(error: Exception) -> str:
-    """In a line, without its type."""
+    """Return a one-line description of an error, without its type unless it has no message."""
     if isinstance(error, OSError) and error.strerror:
         return error.strerror
     return (str(error) or type(error).__name__).splitlines()[0]

@@ -1,11 +1,12 @@
-"""What has ended: it leaves ``/jobs``, so that no leader or backup ever lists it again.
+"""This module moves ended jobs out of ``/jobs``, so that a primary or backup never has to list them again.
 
-    /ended/<id>                     what stays of it; asked for by id, never listed
-    /history/<page>/<number>~<id>   the order of ends, two hundred to a page
+    /ended/<id>                     the job's final record; read by id, never listed
+    /history/<page>/<number>~<id>   an index in the order in which jobs ended, 200 to a page
 
-One transaction moves a job, checked against the epoch: at every moment its decision is in one place. So a
-new master or backup reads what is unfinished; a list of jobs reads a page; and forgetting reads the oldest.
-(An index in buckets, since ZooKeeper lists all children of a znode or none, and 25,000 names are a megabyte.)
+A job is moved in one transaction that is checked against the epoch, so its decision is in exactly one
+place at all times. A new master or backup therefore reads only unfinished jobs, a job listing reads one
+page, and expiry reads the oldest pages. The index is split into pages because ZooKeeper can only list all
+children of a znode at once, and 25,000 names take a megabyte.
 """
 
 import re
@@ -24,32 +25,45 @@ from app.mapreduce.records import EndedJob, Manifest, Result, checked_result
 from app.zookeeper import client as zk, paths
 from app.zookeeper.reconcile import troubles_of
 
-PAGE = 200  # a page's names are some ten kilobytes
-# An end in a hundred is worth a look at what may be forgotten, and then some pages go.
+PAGE = 200  # the names of one page take about ten kilobytes
+# After every hundredth job, up to _MOST_PAGES expired pages are deleted.
 _FORGET_EVERY = 100
 _MOST_PAGES = 3
 _ENTRY = re.compile(r"(?P<number>\d{10})~(?P<id>[A-Za-z0-9_][A-Za-z0-9_.-]{0,99})", re.ASCII)
 _PAGE_NAME = re.compile(r"\d{8}", re.ASCII)
-# Two thousand million ends: whoever writes a page behind it leaves us the numbers that we can write.
+# Pages from this number on (two billion jobs) are ignored, so that a page created by another client cannot
+# push our numbers beyond what an entry's name can hold.
 _NO_PAGE_OF_OURS = 10_000_000
 
 
 def is_forgettable(page: int, newest_age_s: float, following: int, keep_s: float = KEEP_S) -> bool:
-    """Whether all of a page may be forgotten: none of it is young, or among the last thousand.
+    """Return whether a page has expired: none of its jobs is recent or among the last ``KEEP_LAST``.
 
-    ``newest_age_s``: of its newest entry. ``following``: the number of the next end.
+    Args:
+        page: The number of the page.
+        newest_age_s: The age of the page's newest entry.
+        following: The number that the next ended job will get.
+        keep_s: How long a record is kept. Values below ``KEEP_S`` have no effect.
     """
     return newest_age_s > max(keep_s, KEEP_S) and (page + 1) * PAGE <= following - KEEP_LAST
 
 
 class JobHistory:
-    """The history under one master. Everything raises one of zk.NO_REPLY."""
+    """One master's access to the history of ended jobs.
+
+    Every method raises one of ``zk.NO_REPLY`` if ZooKeeper does not reply.
+
+    Args:
+        client: A connected ZooKeeper client.
+        primary: The primary whose epoch fences the moves.
+        keep_s: The minimum time for which a record is kept, which is as long as its result may be kept.
+    """
 
     def __init__(self, client: KazooClient, primary: Primary, keep_s: float) -> None:
         self._client = client
         self._primary = primary
-        self._keep_s = keep_s  # a record stays at least so long: as long as its result may
-        self._following: int | None = None  # the number of the next end
+        self._keep_s = keep_s
+        self._following: int | None = None  # the number that the next ended job will get
         self._turn = semaphore.Semaphore()
         self._troubles = troubles_of(client)
 
@@ -61,11 +75,24 @@ class JobHistory:
         started: float,
         manifest: Manifest | None = None,
         result: Result | None = None,
-        first: Sequence[str] = (),  # what has to go before, and goes with it
+        first: Sequence[str] = (),
     ) -> int | None:
-        """Move what is over from ``/jobs`` to here; its number, or None if it is not there (any more).
+        """Move an ended or aborted job from ``/jobs`` to the history.
 
-        Raises Refused, Malformed, or zk.TransactionFailed where somebody has added to it just now.
+        Args:
+            job_id: The job to move.
+            started: The job's start time, in seconds since 1970.
+            manifest: The job's manifest, or None if it was aborted.
+            result: The job's result, or None if it was aborted.
+            first: Other znodes to delete in the same transaction, before the job's own.
+
+        Returns:
+            The job's number in the history, or None if the job or its decision is not in ``/jobs``.
+
+        Raises:
+            Refused: The move did not happen, for example because this master was deposed.
+            Malformed: The job's decision cannot be read.
+            zk.TransactionFailed: Another client has just changed the job's znodes.
         """
         deadline = zk.Deadline(2 * zk.STEP_S)
         root = paths.job(job_id)
@@ -92,7 +119,7 @@ class JobHistory:
         try:
             self._primary.commit(build, deadline)
         except zk.TransactionFailed as failed:
-            if isinstance(failed.cause, NoNodeError):  # somebody has deleted where it goes
+            if isinstance(failed.cause, NoNodeError):  # the destination may have been deleted
                 for path in (paths.ENDED, paths.history_page(number // PAGE)):
                     zk.wait(self._client.ensure_path_async(path), deadline)
             raise
@@ -101,7 +128,7 @@ class JobHistory:
         return number
 
     def _of_an_earlier_end(self, job_id: str, deadline: zk.Deadline) -> list[str]:
-        """What is here of a job that has ended before: a release that knows no history ran it again."""
+        """Return the history znodes of a job that ended before, and that a release without history reran."""
         found = zk.get(self._client, paths.ended(job_id), deadline)
         if found is None:
             return []
@@ -109,11 +136,11 @@ class JobHistory:
         with suppress(Malformed):
             number = EndedJob.from_bytes(found[0]).number
             listed = [paths.history(number // PAGE, number, job_id)]
-        there = [path for path in listed if zk.wait(self._client.exists_async(path), deadline) is not None]
-        return [paths.ended(job_id), *there]
+        existing = [path for path in listed if zk.wait(self._client.exists_async(path), deadline) is not None]
+        return [paths.ended(job_id), *existing]
 
     def next_number(self) -> int:
-        """Each is given once, and belongs to a page that is there; a gap means nothing."""
+        """Return an unused number for an ended job, and make sure that its page exists. Gaps are harmless."""
         with self._turn:
             if self._following is None:
                 self._following = self._after_the_last()
@@ -124,7 +151,7 @@ class JobHistory:
             return number
 
     def _after_the_last(self) -> int:
-        """No other adds to it: we have raised the epoch, and an older one's entries are in the store."""
+        """Return the number after the last entry. Our epoch stops earlier masters from adding more."""
         page = max((page for page in self._pages() if page < _NO_PAGE_OF_OURS), default=0)
         numbers = [number for number, _ in self._entries(page) if number // PAGE == page]
         return numbers[-1] + 1 if numbers else page * PAGE
@@ -132,17 +159,24 @@ class JobHistory:
     # -- reading --
 
     def find(self, job_id: str) -> EndedJob | None:
-        """What stays of a job. Raises Malformed, too."""
+        """Return the record of an ended job, or None. Raises Malformed if it cannot be read."""
         found = zk.get(self._client, paths.ended(job_id), zk.Deadline(zk.STEP_S))
         return _ended(job_id, found[0]) if found else None
 
     def before(self, number: int | None, most: int) -> list[tuple[str, EndedJob]]:
-        """The last jobs with a result that ended before the ``number``-th, newest first."""
+        """Return the ids and records of the latest ended jobs that have a result, newest first.
+
+        Args:
+            number: Return only jobs with a lower number than this. None means no limit.
+            most: The maximum number of jobs to return.
+        """
         found: list[tuple[str, EndedJob]] = []
         for page in reversed(self._pages()):
             if number is not None and page * PAGE >= number:
                 continue
-            entries = [one for one in reversed(self._entries(page)) if number is None or one[0] < number]
+            entries = [
+                entry for entry in reversed(self._entries(page)) if number is None or entry[0] < number
+            ]
             while entries and len(found) < most:
                 batch, entries = entries[:most], entries[most:]
                 found += self._read([job_id for _, job_id in batch])
@@ -151,15 +185,15 @@ class JobHistory:
         return found[:most]
 
     def _read(self, job_ids: list[str]) -> list[tuple[str, EndedJob]]:
-        """Their records, but for those that have no result."""
+        """Return the ids and records of those jobs that have a readable result."""
         known = []
         wanted = [paths.ended(job_id) for job_id in job_ids]
         found = zk.get_all(self._client, wanted, zk.Deadline(zk.STEP_S))
-        for job_id, one in zip(job_ids, found, strict=True):
+        for job_id, znode in zip(job_ids, found, strict=True):
             try:
-                ended = _ended(job_id, one[0]) if one is not None else None
+                ended = _ended(job_id, znode[0]) if znode is not None else None
             except Malformed as error:
-                self._troubles.met(paths.ended(job_id), error)  # whoever lists it again doesn't hear it again
+                self._troubles.met(paths.ended(job_id), error)  # reported once, not at every listing
                 continue
             if ended is not None and ended.result is not None:
                 known.append((job_id, ended))
@@ -169,17 +203,21 @@ class JobHistory:
         return sorted(int(name) for name in self._names(paths.HISTORY) if _PAGE_NAME.fullmatch(name))
 
     def _entries(self, page: int) -> list[tuple[int, str]]:
-        """A page's numbers and ids, in order."""
-        fits = [_ENTRY.fullmatch(name) for name in self._names(paths.history_page(page))]
-        return sorted((int(one["number"]), one["id"]) for one in fits if one is not None)
+        """Return the numbers and job ids on a page, in order."""
+        matches = [_ENTRY.fullmatch(name) for name in self._names(paths.history_page(page))]
+        return sorted((int(match["number"]), match["id"]) for match in matches if match is not None)
 
     def _names(self, path: str) -> list[str]:
         return zk.names_below(self._client, path, zk.Deadline(zk.STEP_S))
 
-    # -- forgetting --
+    # -- expiry --
 
     def forget_old(self, now_s: float) -> int:
-        """Delete the oldest pages that may be forgotten now, by the store's clock; how many."""
+        """Delete the oldest expired pages, and return how many were deleted.
+
+        Args:
+            now_s: The current time by ZooKeeper's clock, in seconds since 1970.
+        """
         following, forgotten = self._following or 0, 0
         for page in self._pages()[:_MOST_PAGES]:
             entries = self._entries(page)
@@ -191,27 +229,27 @@ class JobHistory:
         return forgotten
 
     def _ended_s(self, page: int, number: int, job_id: str) -> float:
-        """When it ended, by the store's clock; now, if that can't be known any more."""
-        asked = self._client.exists_async(paths.history(page, number, job_id))
-        stat = zk.wait(asked, zk.Deadline(zk.STEP_S))
+        """Return when a job ended by ZooKeeper's clock, or infinity if its entry is gone."""
+        request = self._client.exists_async(paths.history(page, number, job_id))
+        stat = zk.wait(request, zk.Deadline(zk.STEP_S))
         return stat.ctime / 1000 if stat else float("inf")
 
     def _forget(self, page: int, entries: list[tuple[int, str]]) -> None:
-        deadline, asked = zk.Deadline(2 * zk.STEP_S), []
-        for number, job_id in entries:  # each with its entry: an id that is new again is not forgotten
-            both = self._client.transaction()
-            both.delete(paths.ended(job_id))
-            both.delete(paths.history(page, number, job_id))
-            asked.append(both.commit_async())
-        for result in asked:
+        deadline, requests = zk.Deadline(2 * zk.STEP_S), []
+        for number, job_id in entries:  # atomic with its entry, so a reused id keeps its new record
+            transaction = self._client.transaction()
+            transaction.delete(paths.ended(job_id))
+            transaction.delete(paths.history(page, number, job_id))
+            requests.append(transaction.commit_async())
+        for result in requests:
             zk.wait(result, deadline)
         root = paths.history_page(page)
-        left = [paths.listed(root, name) for name in self._names(root)]  # somebody else's, too
+        left = [paths.listed(root, name) for name in self._names(root)]  # includes foreign znodes
         zk.delete_all(self._client, [*left, root], deadline)
 
 
 def _ended(job_id: str, data: bytes) -> EndedJob:
-    """What stays of a job. Raises Malformed."""
+    """Parse and validate the record of an ended job. Raises Malformed."""
     ended = EndedJob.from_bytes(data)
     if ended.result is not None:
         checked_result(job_id, ended.result)

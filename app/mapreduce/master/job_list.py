@@ -1,4 +1,4 @@
-"""The jobs that a master can tell of: the last from memory, every other from the store."""
+"""This module lists a master's jobs: recent jobs from memory, and all others from ZooKeeper."""
 
 from dataclasses import dataclass, field
 
@@ -12,39 +12,65 @@ from app.zookeeper import client as zk, paths
 
 @dataclass(slots=True)
 class Progress:
-    """What can be told of a job while it runs."""
+    """The current state of a job, as reported to its user.
+
+    Attributes:
+        id: The job's id.
+        manifest: The description of its upload.
+        state: "replicated", then "running", then "done" or "failed". :meth:`JobList.find` may also return
+            "aborted" or "undecided".
+        phase: The name of the current phase.
+        done: The number of finished tasks in the current phase.
+        total: The number of tasks in the current phase.
+        started: The time of the commit in seconds since 1970, by ZooKeeper's clock, or by this master's
+            clock if it accepted the upload.
+        result: The job's outcome, once it has ended.
+        number: The job's position in the history, or None until it has left ``/jobs``.
+        finished: For each phase, the (task, worker) pairs in order of completion. A phase's list is
+            replaced by a new list when a task is reopened.
+        phases: The names of all phases, once they are known.
+        turn: The job's position in the order in which this master starts jobs, or 0 if it has not run it.
+        place: The job's position in the queue of waiting jobs, or 0 once it has started.
+        waits: A description of what blocks the job, or None while it makes progress.
+    """
 
     id: str
     manifest: Manifest
-    state: str = "replicated"  # then running, and done or failed
+    state: str = "replicated"
     phase: str | None = None
-    done: int = 0  # tasks of the present phase ...
-    total: int = 0  # ... and how many it has
-    started: float = 0.0  # when it was committed, in seconds since 1970 by the store's clock
+    done: int = 0
+    total: int = 0
+    started: float = 0.0
     result: Result | None = None
-    number: int | None = None  # in the order of ends; None until it has left ``/jobs``
-    # By phase: (task, worker), as they were done; another list where one is open again.
+    number: int | None = None
     finished: dict[str, list[tuple[int, str]]] = field(default_factory=dict)
-    phases: list[str] = field(default_factory=list)  # all of them, once they are known
-    turn: int = 0  # in the order in which this master begins jobs; 0 if it hasn't run it
-    place: int = 0  # in the line of those that wait; 0 from its beginning on
-    waits: str | None = None  # what it has to wait for, in words; None while it goes on
+    phases: list[str] = field(default_factory=list)
+    turn: int = 0
+    place: int = 0
+    waits: str | None = None
 
 
-LISTED = 50  # jobs to a page of the list
+LISTED = 50  # jobs on one page of the list
 
 
 class JobList:
-    """All jobs. For one that isn't among the last the store is asked: that may raise one of zk.NO_REPLY."""
+    """An index of all jobs, which keeps the recent ones in memory.
+
+    Other jobs are read from ZooKeeper, which may raise one of ``zk.NO_REPLY``.
+
+    Attributes:
+        known: The unfinished jobs and the most recently ended jobs, by id.
+        is_loaded: Whether ``known`` includes the last jobs that ended under earlier masters.
+    """
 
     def __init__(self, client: KazooClient, history: JobHistory) -> None:
         self._client = client
         self._history = history
-        self.known: dict[str, Progress] = {}  # what is unfinished, and the last that have ended
-        self.is_loaded = False  # whether it has the last that had ended before this master
+        self.known: dict[str, Progress] = {}
+        self.is_loaded = False
 
     def load(self) -> None:
-        """Have the last jobs. Raises one of zk.NO_REPLY."""
+        """Load the most recently ended jobs from the history, unless they are already loaded."""
         if self.is_loaded:
             return
         known = {job_id: _as_progress(job_id, ended) for job_id, ended in self._history.before(None, LISTED)}
@@ -52,25 +78,31 @@ class JobList:
         self.is_loaded = True
 
     def shorten(self) -> None:
-        """List no more than the last jobs."""
-        for progress in [one for one in self.last() if one.number is not None][LISTED:]:
+        """Drop all but the last ``LISTED`` ended jobs from memory."""
+        for progress in [job for job in self.last() if job.number is not None][LISTED:]:
             del self.known[progress.id]
 
     def last(self) -> list[Progress]:
-        """What is unfinished, and the last jobs that have ended, newest first."""
-        unfinished = [one for one in self.known.values() if one.number is None]
-        ended = [one for one in self.known.values() if one.number is not None]
-        return [*reversed(unfinished), *sorted(ended, key=lambda one: one.number or 0, reverse=True)]
+        """Return the unfinished jobs and then the recently ended jobs, each newest first."""
+        unfinished = [job for job in self.known.values() if job.number is None]
+        ended = [job for job in self.known.values() if job.number is not None]
+        return [
+            *reversed(unfinished),
+            *sorted(ended, key=lambda progress: progress.number or 0, reverse=True),
+        ]
 
     def before(self, job_id: str) -> list[Progress] | None:
-        """The jobs that ended before this one, newest first, a page of them; None if there is no such one."""
+        """Return a page of the jobs that ended before ``job_id``, newest first, or None for an unknown id."""
         progress = self.find(job_id)
         if progress is None:
             return None
-        return [_as_progress(*one) for one in self._history.before(progress.number, LISTED)]
+        return [_as_progress(*entry) for entry in self._history.before(progress.number, LISTED)]
 
     def find(self, job_id: str) -> Progress | None:
-        """Any job that the store still knows; its state may be ``aborted`` or ``undecided``, too."""
+        """Return the progress of a job, or None if ZooKeeper has no record of it.
+
+        The state may also be "aborted" or "undecided".
+        """
         if job_id in self.known:
             return self.known[job_id]
         deadline = zk.Deadline(zk.STEP_S)

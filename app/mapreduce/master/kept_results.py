@@ -1,7 +1,7 @@
-"""Which results stay on the shared volume, and for how long: by age and size, never by count.
+"""This module removes old results from the shared volume, based on age and total size but never on count.
 
-Invariant: whatever goes is older than everything that stays. Nothing younger than ten minutes goes, unless
-the volume itself is full: a user who has just been told "done" finds the result.
+Invariant: every result that is removed is older than every result that is kept. A result younger than ten
+minutes is removed only if the volume is full, so a user who has just seen "done" can still fetch it.
 """
 
 import logging
@@ -21,18 +21,23 @@ from app.zookeeper import client as zk
 
 log = logging.getLogger(__name__)
 
-LEAST_KEPT_S = 600.0  # long enough to fetch a result that one has waited for
-# Full is a volume with less than this free, or less than a twentieth of a small one.
+LEAST_KEPT_S = 600.0  # long enough for a waiting user to fetch the result
+# A volume counts as full with less than this free, or less than a twentieth if it is small.
 _RESERVE_BYTES = 64 << 20
 _RESERVE_PART = 20
-_LOOK_S = 60.0  # seconds between two looks when no job ends; a day's limit needs no more
-# Seconds until the whole folder is read again, for what a deposed master has written since.
+_LOOK_S = 60.0  # seconds between checks when no job ends; enough for an age limit of a day
+# Seconds between full scans of the folder, which find files that a deposed master has written.
 _READ_ALL_S = 3600.0
 
 
 @dataclass(frozen=True, slots=True)
 class KeepingLimits:
-    """How long results are kept, in seconds, and how much they may come to, in bytes."""
+    """The retention limits for results.
+
+    Attributes:
+        most_age_s: The age in seconds after which a result is removed.
+        most_bytes: The total size above which the oldest results are removed.
+    """
 
     most_age_s: float
     most_bytes: int
@@ -40,7 +45,13 @@ class KeepingLimits:
 
 @dataclass(frozen=True, slots=True, order=True)
 class Output:
-    """A result's file: when it was written (seconds, by the volume's clock), its name, its size in bytes."""
+    """A result file. Instances sort from oldest to newest.
+
+    Attributes:
+        written_s: The modification time in seconds, by the volume's clock.
+        name: The file name in ``results/``.
+        size: The size in bytes.
+    """
 
     written_s: float
     name: str
@@ -50,11 +61,19 @@ class Output:
 def surplus(
     oldest_first: Iterable[Output],
     total_bytes: int,
-    now_s: float,  # by the clock that has dated them
+    now_s: float,
     limits: KeepingLimits,
-    missing_bytes: int = 0,  # what the volume itself lacks
+    missing_bytes: int = 0,
 ) -> list[Output]:
-    """The results that go now. Looks at those, and at the first that stays."""
+    """Return the results that should be removed now. Iteration stops at the first result that is kept.
+
+    Args:
+        oldest_first: The results that may be removed, oldest first.
+        total_bytes: The total size of all results.
+        now_s: The current time by the volume's clock.
+        limits: The retention limits.
+        missing_bytes: How many bytes must be freed because the volume is full.
+    """
     gone = []
     for output in oldest_first:
         age_s = now_s - output.written_s
@@ -69,22 +88,31 @@ def surplus(
 
 @dataclass(eq=False)
 class Results:
-    """Removes the surplus under one master."""
+    """The master's background task that enforces the retention limits.
+
+    Attributes:
+        added: Call this with the file name of a new result. It never blocks.
+        _shared: The shared volume.
+        _limits: The retention limits.
+        _is_running: Returns whether the job with this id is running. A running job's output is kept,
+            because its record may not have been written yet.
+        _remove: Removes files if this worker is still the master. It never raises.
+    """
 
     _shared: Volume
     _limits: KeepingLimits
-    _is_running: Callable[[str], bool]  # a job's output may not be named yet, and stays
-    _remove: Callable[[list[Path]], object]  # if we still lead; never raises
+    _is_running: Callable[[str], bool]
+    _remove: Callable[[list[Path]], object]
 
     def __post_init__(self) -> None:
         self._known: dict[str, Output] = {}  # by name, the oldest first
         self._bytes = 0
         self._read_all = zk.Deadline(0)
         self._news: Any = queue.LightQueue()
-        self.added = self._news.put  # called with the name of a job's result; never blocks
+        self.added = self._news.put
 
     def follow(self) -> None:
-        """Until its thread is ended."""
+        """Check the limits after each new result and periodically, until the green thread is killed."""
         names: list[str] = []
         while True:
             try:
@@ -97,17 +125,23 @@ class Results:
             names += [self._news.get() for _ in range(self._news.qsize())]
 
     def look(self, names: Iterable[str] = ()) -> None:
-        """Remove what is too much, ``names`` being new. Raises OSError."""
-        whole = self._read_all.passed
-        found, now_s, missing = tpool.execute(_seen, self._shared, None if whole else names)
-        if whole:
+        """Register the new results in ``names``, and remove the results that exceed the limits.
+
+        Raises:
+            OSError: The volume cannot be read.
+        """
+        full_scan = self._read_all.passed
+        found, now_s, missing = tpool.execute(_seen, self._shared, None if full_scan else names)
+        if full_scan:
             self._known, self._bytes = {}, 0
             self._read_all = zk.Deadline(_READ_ALL_S)
         for output in found:
             self._drop(output.name)
             self._known[output.name] = output
             self._bytes += output.size
-        ended = (one for one in self._known.values() if not self._is_running(one.name.partition(".")[0]))
+        ended = (
+            output for output in self._known.values() if not self._is_running(output.name.partition(".")[0])
+        )
         if gone := surplus(ended, self._bytes, now_s, self._limits, missing):
             log.info("%d results go, %d bytes", len(gone), sum(output.size for output in gone))
             for output in gone:
@@ -120,7 +154,7 @@ class Results:
 
 
 def _seen(shared: Volume, names: Iterable[str] | None) -> tuple[list[Output], float, int]:
-    """In a thread: (results of these names, or all; the volume's clock; the bytes that the volume lacks)."""
+    """Return the named results (all for None), the volume's time, and the bytes to free. Blocks."""
     if names is None:
         names = [path.name for path in shared.results.iterdir()]
     found = []
@@ -128,7 +162,7 @@ def _seen(shared: Volume, names: Iterable[str] | None) -> tuple[list[Output], fl
         try:
             stat = shared.result(name).stat()
         except (FileNotFoundError, ValueError):
-            continue  # gone since; or no name of ours
+            continue  # already removed, or not one of our names
         found.append(Output(stat.st_mtime, name, stat.st_size))
     usage = shutil.disk_usage(shared.folder)
     missing = max(0, min(_RESERVE_BYTES, usage.total // _RESERVE_PART) - usage.free)
@@ -136,9 +170,9 @@ def _seen(shared: Volume, names: Iterable[str] | None) -> tuple[list[Output], fl
 
 
 def _clock_s(shared: Volume) -> float:
-    """Now, as the volume dates files: it may be another machine's, with a clock of its own.
+    """Return the current time of the volume, which may be on another machine with its own clock.
 
-    The beginning of time where it can't be asked: on a full volume, where age isn't what counts.
+    Return 0 if no file can be created. That happens on a full volume, where age does not matter.
     """
     try:
         with tempfile.TemporaryFile(dir=shared.folder) as probe:

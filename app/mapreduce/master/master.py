@@ -1,8 +1,8 @@
-"""The master's part: taking uploads, and seeing every job to its end.
+"""This module contains the master, which accepts uploads and runs every job to its end.
 
-An upload is answered after the primary-backup transaction that stands for it has been committed: then its
-bytes are on the primary's disk, on the backup's, and on the shared volume. From there its job runs to its
-end under any master. A new one reads what there is and goes on.
+The master responds to an upload after its primary-backup transaction has been committed. By then the bytes
+are on the primary's disk, on the backup's disk and on the shared volume. From that point any master can
+finish the job: a new master reads the stored state and continues.
 """
 
 import logging
@@ -38,29 +38,40 @@ from app.zookeeper import client as zk, paths
 
 log = logging.getLogger(__name__)
 
-_AT_ONCE = 10  # jobs at once: enough for all workers. More would each take as long as all together
-_LINE_S = 30.0  # a job that isn't done by then makes room for the next all the same: it may hang
-# An upload waits for so long to be cut before it is answered, and then for a mere look at its beginning; else
-# that is its job's first step.
+_AT_ONCE = 10  # concurrent jobs: enough to keep all workers busy, and more would only slow each other
+_LINE_S = 30.0  # after this time a job lets the next one start, in case it hangs
+# How long an upload waits for the job process to split it, and then again for a check of its beginning. If
+# the wait times out, splitting becomes the job's first step.
 _PATIENCE_S = 0.5
 _RESTORE_ERRORS: tuple[type[Exception], ...] = (Damaged, OSError, *zk.NO_REPLY)
 
 
 class TooFewNodes(Refused):
-    """Fewer live workers than an upload needs. Nothing was stored."""
+    """Too few workers are alive to accept an upload. Nothing was stored."""
 
 
 class Master:
-    """Serves uploads and runs jobs for as long as its primary leads."""
+    """The role that accepts uploads and runs jobs for as long as this worker is the primary.
+
+    Args:
+        resources: The objects that all jobs share.
+        nodes: The cluster's membership.
+        min_nodes: Returns the number of live workers that a new upload requires.
+        limits: The retention limits for results.
+        on_event: Called when a job's progress changes. It must return quickly.
+
+    Attributes:
+        jobs: The index of all jobs.
+    """
 
     def __init__(
         self,
         resources: Resources,
         nodes: Nodes,
         *,
-        min_nodes: Callable[[], int],  # how many live workers an upload needs
+        min_nodes: Callable[[], int],
         limits: KeepingLimits,
-        on_event: Callable[[Progress], None],  # a job's progress has changed; must return quickly
+        on_event: Callable[[Progress], None],
     ) -> None:
         self._resources = resources
         self.client, self.primary = resources.client, resources.primary
@@ -80,20 +91,25 @@ class Master:
         self._results = Results(self._shared, limits, self._runners.__contains__, self._survey.remove)
 
     def start(self) -> None:
+        """Start the recovery scan and the removal of old results in the background."""
         self._followers = [eventlet.spawn(self._survey.follow), eventlet.spawn(self._results.follow)]
 
     def stop(self) -> None:
-        """Act no more. What is under way is in the store, for the next master."""
+        """Stop all jobs and background tasks. The next master resumes the jobs from ZooKeeper."""
         self._stopped = True
         for follower in self._followers:
             follower.kill()
         for runner, thread in list(self._runners.values()):
-            eventlet.kill(thread)  # it runs to its end here, and takes itself out
+            eventlet.kill(thread)  # the thread unwinds now and removes its own entry
             runner.close()
         self._runners.clear()
 
     def someone_changed(self, *, left: bool) -> None:
-        """A worker has come; or has died, and the tasks that it held are open again."""
+        """Notify all running jobs that the set of live workers has changed.
+
+        Args:
+            left: True if a worker has gone, in which case its tasks are open again.
+        """
         for runner, _ in self._runners.values():
             runner.someone_changed(left=left)
 
@@ -103,11 +119,11 @@ class Master:
         """Check that an upload can be accepted, before any of it is received.
 
         Args:
-            job_id: the upload's id, if it has a key. A repeated upload is admitted with any number of
-                workers, so that its sender learns what became of the first request.
+            job_id: The upload's id, if it has a key. A repeated upload is admitted with any number of
+                workers, so that its sender learns the outcome of the first request.
 
         Raises:
-            TooFewNodes: the upload is new, and too few workers are alive.
+            TooFewNodes: The upload is new, and too few workers are alive.
         """
         if job_id is None or not self._locks.is_held(job_id):  # else submit waits for the first request
             self._require_workers(job_id)
@@ -125,17 +141,30 @@ class Master:
             raise TooFewNodes(f"{live} of {needed} workers are alive, and {rule}: nothing was stored")
 
     def submit(self, job_id: str, kind: str, name: str, spool: Spool) -> Progress:
-        """Make what was received a job; returns when two disks and the shared volume have it.
+        """Store a received upload and start its job. Return once two disks and the shared volume have it.
 
-        Raises as :meth:`Primary.submit`; or Unusable, or OSError of a disk that can't keep it: then nothing
-        was stored.
+        In addition to the errors below, this method raises those of :meth:`Primary.submit`.
+
+        Args:
+            job_id: The id of the upload and its job. A repeated request uses the same id.
+            kind: The name of the job to run.
+            name: The file name that the sender gave.
+            spool: The completely received upload.
+
+        Returns:
+            The job's progress.
+
+        Raises:
+            TooFewNodes: The upload is new, and too few workers are alive. Nothing was stored.
+            Unusable: The job rejects the input. Nothing was stored.
+            OSError: A disk cannot store the upload. Nothing was stored.
         """
         manifest = Manifest(job=kind, name=name, size=spool.size, sha256=spool.sha256)
         self._survey.received(job_id)
         with self._locks.hold(job_id):
             self._require_workers(job_id)
-            places = paths.job(job_id), paths.ended(job_id)
-            record, ended = zk.get_all(self.client, places, zk.Deadline(zk.STEP_S))
+            znodes = paths.job(job_id), paths.ended(job_id)
+            record, ended = zk.get_all(self.client, znodes, zk.Deadline(zk.STEP_S))
             known = bool(record or ended)
             if record and record[0] == manifest.to_bytes():
                 self._restore(job_id, manifest, spool)
@@ -157,11 +186,11 @@ class Master:
                 tpool.execute(self._disk.restore, spool, job_id, manifest)
             if is_used(self.client, job_id, zk.Deadline(zk.STEP_S)):  # its clean-up may have run already
                 tpool.execute(self._shared.upload(job_id, manifest.sha256).unlink, missing_ok=True)
-        except _RESTORE_ERRORS as error:  # the response depends on the record alone
+        except _RESTORE_ERRORS as error:  # the response depends only on the record
             log.warning("%s was sent again, but its copies were not repaired: %r", job_id, error)
 
     def _prepare(self, job_id: str, manifest: Manifest, spool: Spool) -> NewJob:
-        """At once: our own copy, the shared one, and a look at it, which shows whether it is usable."""
+        """Sync our own copy, make the shared copy and validate the input, all concurrently."""
         shared = self._shared.upload(job_id, manifest.sha256)
         source = self._disk.blob(job_id, manifest.sha256)
         try:
@@ -179,9 +208,9 @@ class Master:
             raise
 
     def _looked_at(self, job_id: str, job: str, source: Path) -> NewJob:
-        """All of it, by cutting it; where others are before it, only whether the job takes what begins so.
+        """Validate an upload by splitting it, or check only its beginning if the job process is busy.
 
-        Where even that would take long, since somebody's code does, its job will say what is wrong with it.
+        If even that check cannot start in time, an invalid input is reported later by the job.
         """
         try:
             chunk_size = self._resources.chunk_size()
@@ -192,18 +221,18 @@ class Master:
             return NewJob()
 
     def _drop(self, job_id: str) -> None:
-        """Nothing of a refused upload stays."""
-        # What is shared may be our successor's by now: it tidies up.
+        """Remove the files of a refused upload."""
+        # If we were deposed, the shared files may belong to the new master, which cleans them up.
         with suppress(Fenced, Malformed, *zk.NO_REPLY):
             self.primary.commit(lambda nothing_more: None, zk.Deadline(zk.STEP_S))
             tpool.execute(self._shared.forget, job_id)
-        # In its turn: we may be our successor's backup by now, and copy the same upload.
+        # Hold the lock, because we may be the new master's backup by now and be copying the same upload.
         with self._disk.locks.hold(job_id):
             tpool.execute(self._disk.drop, job_id)
 
     def _begin(self, job_id: str, manifest: Manifest, new: NewJob | None) -> Progress:
         if self._stopped:
-            return Progress(job_id, manifest)  # stored; the present master finds it
+            return Progress(job_id, manifest)  # it is stored, so the current master will find it
         progress = self.jobs.known.get(job_id)
         if progress is None:
             try:

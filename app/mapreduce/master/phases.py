@@ -1,8 +1,9 @@
-"""A phase of a job under its master: the tasks are offered until each has a result.
+"""This module runs the phases of a job: it offers a phase's tasks until each task has a result.
 
-Workers hear of an offer from the board, and the master of a result by a watch for each task. Neither is
-relied on: what is left is offered again when a worker has gone, when half is done, and where nothing happens.
-What is done is known from then on: however often the job is tried again, its tasks are not.
+Workers learn of an offer by watching the board, and the master learns of a result through a watch for each
+task. The master relies on neither. It offers the remaining tasks again when a worker has gone, when half
+of them are done, and when there is no progress. It also remembers the collected results, so retrying the
+job does not repeat finished tasks.
 """
 
 import logging
@@ -28,37 +29,53 @@ from app.zookeeper import client as zk, paths
 
 log = logging.getLogger(__name__)
 
-# Requests under way at once: enough to hide their round trips, few enough for a server's queue.
+# Concurrent requests: enough to hide their round trips, but few enough for a server's queue.
 _WINDOW = 200
-# Without progress for this long, the open tasks are offered again: the safety net under the watches.
+# Without progress for this long, the open tasks are offered again, in case a watch was missed.
 _STALLED_S = 10.0
-# Of one damage, several may complain. Who goes on to do so has another volume than we: that takes its time.
+# Several workers may report the same damage. If reports continue beyond this many repairs, the worker
+# probably has a different volume, and the job waits.
 _MOST_REPAIRS = 10
 
 
 @dataclass(eq=False)
 class Phases:
-    """One job's, one after the other."""
+    """The scheduler for the phases of one job, which run one after another.
+
+    Attributes:
+        events: The queue that wakes the scheduler. An event is the index of a finished task, or "nodes"
+            after a change of membership.
+        _resources: The master's resources.
+        _progress: The job's progress.
+        _planning: Repairs an input that tasks could not read.
+        _board: The job's tasks and offer.
+        _tell: Reports the state, the phase, and the finished and total task counts. It must return quickly.
+    """
 
     _resources: Resources
     _progress: Progress
-    _planning: Planning  # puts right what tasks could not read
+    _planning: Planning
     _board: Board
-    _tell: Callable[..., None]  # the progress has changed; must return quickly
+    _tell: Callable[..., None]
 
     def __post_init__(self) -> None:
         self._client, self._primary = self._resources.client, self._resources.primary
         self._id = self._progress.id
         self._input = ""
-        self._work: tuple[Plan, str] | None = None  # by which plan and code
-        self._known: dict[str, dict[int, Done]] = {}  # its results, by phase
+        self._work: tuple[Plan, str] | None = None  # the plan and code that _known belongs to
+        self._known: dict[str, dict[int, Done]] = {}  # the collected results, by phase
         self._repairs = 0
-        self._complaints: list[tuple[int, Done]] = []  # of tasks that could not read something
+        self._complaints: list[tuple[int, Done]] = []  # reports of data that tasks could not read
         self._callbacks: dict[tuple[str, int], Callable[[Any], None]] = {}
-        self.events: Any = queue.LightQueue()  # what may make a wait for tasks end
+        self.events: Any = queue.LightQueue()
 
     def run(self, plan: Plan, phase: str) -> list[Done]:
-        """Every task's result, in order; offered until all are there. Raises Failed, too."""
+        """Offer a phase's tasks until all are done, and return their results in task order.
+
+        Raises:
+            Failed: A task has failed permanently.
+            Damaged: Tasks cannot read their data, and it cannot be repaired here.
+        """
         if (plan, self._board.code) != self._work:
             self._work, self._known, self._input = (plan, self._board.code), {}, ""
             self._progress.finished.clear()
@@ -89,7 +106,7 @@ class Phases:
         return [done[index] for index in range(count)]
 
     def reopen(self, phase: str, index: int) -> None:
-        """A task has no result: it is open again. As Primary.commit."""
+        """Delete a task's outcome so that the task runs again. Raises as ``Primary.commit``."""
 
         def build(transaction: Any) -> None:
             transaction.delete(paths.done(self._id, phase, index))
@@ -97,13 +114,13 @@ class Phases:
 
         self._primary.commit(build, zk.Deadline(zk.STEP_S))
         self._known[phase].pop(index, None)
-        told = self._progress.finished[phase]
-        self._progress.finished[phase] = [one for one in told if one[0] != index]
+        finished = self._progress.finished[phase]
+        self._progress.finished[phase] = [entry for entry in finished if entry[0] != index]
 
     # -- offering --
 
     def _offer(self, plan: Plan, phase: str, done: Mapping[int, Done]) -> int:
-        """Put the tasks that have no result yet on the board; every worker hears of it. Returns how many."""
+        """Put the tasks that have no result yet on the board, and return their number."""
         left = [index for index in range(len(plan.pieces)) if index not in done]
         if not left:
             return 0
@@ -115,30 +132,33 @@ class Phases:
         return len(left)
 
     def _repair(self, plan: Plan, phase: str) -> bool:
-        """Put right what tasks could not read, and open those tasks again. False without a complaint.
+        """Reopen the tasks that reported damage and repair their input. Return whether there were any.
 
-        Raises Damaged where that isn't ours, or seems to help nobody.
+        Raises:
+            Damaged: The reduced value may be what is damaged, or repeated repairs have not helped.
         """
         complaints, self._complaints = self._complaints, []
         for index, _ in complaints:
             self.reopen(phase, index)
-        if by := [task.by for _, task in complaints if task.damaged == self._input]:
+        if reporters := [task.by for _, task in complaints if task.damaged == self._input]:
             self._input = self._planning.mended(plan, self._input)
             self._repairs += 1
             if self._repairs > _MOST_REPAIRS:
-                raise Damaged(f"{by[0]} can't read its input, which is whole here: is SHARED_DIR the same?")
+                raise Damaged(
+                    f"{reporters[0]} can't read its input, which is whole here: is SHARED_DIR the same?"
+                )
         elif phase != plan.phases[0] and any(not task.damaged for _, task in complaints):
             raise Damaged("its reduced value could not be read")
         return bool(complaints)
 
     def _tell_what_workers_lack(self) -> None:
-        """Nothing happens: a worker may say why."""
-        for told in described(self._client).values():
-            lines = told.get("trouble")
+        """Copy a problem that a worker reports for this stalled job into the job's progress."""
+        for description in described(self._client).values():
+            lines = description.get("trouble")
             for line in lines if isinstance(lines, list) else []:
-                _, is_its, why = str(line).partition(f"{self._id}: ")
-                if is_its:
-                    self._progress.waits = why
+                _, about_this_job, reason = str(line).partition(f"{self._id}: ")
+                if about_this_job:
+                    self._progress.waits = reason
 
     # -- collecting --
 
@@ -148,7 +168,7 @@ class Phases:
         return None
 
     def _and_more(self, first: int) -> list[int]:
-        """The tasks that have been done meanwhile, too: asked for together."""
+        """Return ``first`` and the other finished tasks in the queue, so that they are read together."""
         indices = [first]
         while self.events.qsize() and len(indices) < _WINDOW:
             event = self.events.get()
@@ -159,26 +179,26 @@ class Phases:
         return indices
 
     def _gather(self, phase: str, indices: Collection[int], done: dict[int, Done]) -> None:
-        """Take in those that are done; the others leave a watch."""
+        """Collect the results of the finished tasks, and set a watch for each of the others."""
         wanted = [index for index in indices if index not in done]
         for begin in range(0, len(wanted), _WINDOW):
             batch = wanted[begin : begin + _WINDOW]
             deadline = zk.Deadline(zk.STEP_S)
-            asked = [(index, self._ask(phase, index)) for index in batch]
-            there = [index for index, result in asked if zk.wait(result, deadline) is not None]
-            self._collect(phase, there, done)
+            requests = [(index, self._ask(phase, index)) for index in batch]
+            finished = [index for index, result in requests if zk.wait(result, deadline) is not None]
+            self._collect(phase, finished, done)
 
     def _ask(self, phase: str, index: int) -> Any:
-        # The same callback each time: kazoo calls it once, however often it was left.
-        heard = self._callbacks.setdefault((phase, index), lambda event: self.events.put(index))
-        return self._client.exists_async(paths.done(self._id, phase, index), watch=heard)
+        # Reuse the callback: kazoo then calls it once, however often it was registered.
+        callback = self._callbacks.setdefault((phase, index), lambda event: self.events.put(index))
+        return self._client.exists_async(paths.done(self._id, phase, index), watch=callback)
 
     def _collect(self, phase: str, indices: list[int], done: dict[int, Done]) -> None:
-        """Take in results that are there. A task that was opened again leaves no watch."""
+        """Read the outcomes of the given tasks. This sets no watch for a task that has been reopened."""
         deadline = zk.Deadline(zk.STEP_S)
         wanted = [index for index in indices if index not in done]
-        got = [(index, self._client.get_async(paths.done(self._id, phase, index))) for index in wanted]
-        for index, result in got:
+        requests = [(index, self._client.get_async(paths.done(self._id, phase, index))) for index in wanted]
+        for index, result in requests:
             with suppress(NoNodeError):
                 task = self._done(phase, index, result, deadline)
                 if task.error is not None:
@@ -189,10 +209,10 @@ class Phases:
                     done[index] = task
                     self._progress.finished[phase].append((index, task.by))
 
-    def _done(self, phase: str, index: int, asked: Any, deadline: zk.Deadline) -> Done:
-        """What came of a task. What can't be read, or isn't its own, is a complaint: it is done again."""
+    def _done(self, phase: str, index: int, request: Any, deadline: zk.Deadline) -> Done:
+        """Return a task's outcome. An invalid record is treated as damage, so the task runs again."""
         try:
-            return checked_done(phase, index, Done.from_bytes(zk.wait(asked, deadline)[0]))
+            return checked_done(phase, index, Done.from_bytes(zk.wait(request, deadline)[0]))
         except Malformed as error:
             log.warning("%s: task %d is done again: %s", self._id, index, error)
             return Done(by="", attempt=0, damaged="")

@@ -1,4 +1,4 @@
-"""A job's plan, and the input that its tasks read: cut once, and put right where it is damaged."""
+"""This module creates a job's plan, and repairs the input that its tasks read if it is damaged."""
 
 import logging
 from pathlib import Path
@@ -19,12 +19,19 @@ from app.zookeeper import client as zk, paths
 
 log = logging.getLogger(__name__)
 
-# A plan of a later release is left for so long to a master that can read it: an update takes less.
+# A plan from a later release is left this long for a master that can read it. An upgrade takes less time.
 _TO_OTHERS_S = 60.0
 
 
 class Planning:
-    """One job's, under one master."""
+    """One master's access to the plan and the input of one job.
+
+    Args:
+        resources: The master's resources.
+        progress: The job's progress, which supplies its id and manifest.
+        board: The job's tasks and offer.
+        new: The state of a job that this master has just accepted, or None for a resumed job.
+    """
 
     def __init__(self, resources: Resources, progress: Progress, board: Board, new: NewJob | None) -> None:
         self._resources = resources
@@ -39,11 +46,17 @@ class Planning:
         self._others_may_lead = zk.Deadline(_TO_OTHERS_S)
 
     def plan(self) -> Plan:
-        """The job's plan: read, or made and stored once. Raises Unusable where the input proves broken.
+        """Return the job's stored plan, or create and store one.
 
-        One that can't be read, as another release writes it, is made again from the upload: what was
-        acknowledged is never failed for it. Workers of that release leave the new one alone. So it is where
-        the job's code is another one by now: nobody may have the old one, and a result is of one alone.
+        An unreadable plan, such as one written by another release, is created again from the upload, so an
+        acknowledged job never fails because of it. Workers of that release ignore the new plan. The plan
+        is also created again if the job's code has changed, because the old code may not be available
+        anywhere and a result must come from a single version.
+
+        Raises:
+            Unusable: The job rejects the input.
+            Failed: The split does not fit into a plan.
+            Newer: A later release wrote the plan, and its masters still have time to take over.
         """
         path = paths.plan(self._id)
         is_new = self._new is not None and self._new.first("plan")
@@ -51,7 +64,7 @@ class Planning:
         if stored is not None and (read := self._read(stored)) is not None:
             self._plan = read
             return read
-        known = self._plan  # somebody has deleted or overwritten it
+        known = self._plan  # if set, another client has deleted or overwritten the stored plan
         if known is None and stored is not None:
             self._board.clear()
         plan, code = (known, self._board.code) if known else self._made()
@@ -74,17 +87,17 @@ class Planning:
             if not isinstance(rejected.cause, NodeExistsError):
                 raise
             zk.wait(self._client.sync_async(paths.JOBS), zk.Deadline(zk.STEP_S))
-            if self._resources.read(path) is None and not is_new:  # else an old offer is there
+            if self._resources.read(path) is None and not is_new:  # otherwise an old offer was in the way
                 log.warning("%s begins anew: somebody has deleted its plan", self._id)
                 self._board.clear()
                 self._plan, self._board.code = plan, code
-            return self.plan()  # else an attempt of ours got no reply
+            return self.plan()  # our own earlier attempt may have stored it without a reply
         self._board.offered = offer
         self._plan, self._board.code = plan, code
         return plan
 
     def _read(self, stored: bytes) -> Plan | None:
-        """The plan; None if it can't be read, or isn't by our code, and is to be made again. Raises Newer."""
+        """Parse a stored plan. Return None if it is unreadable or was made by other code. Raises Newer."""
         try:
             plan = Plan.from_bytes(stored)
         except Malformed as error:
@@ -97,11 +110,11 @@ class Planning:
         if self._board.code == code_of(self._manifest.job):
             return plan
         log.warning("%s begins anew: %s has other code now", self._id, self._manifest.job)
-        self._plan, self._board.code = None, ""  # of the next one the store tells, if its reply is lost
+        self._plan, self._board.code = None, ""  # if the next plan's reply is lost, read its code back
         return None
 
     def _readable(self, plan: Plan) -> bytes:
-        """For the store, where every worker has to read it: what a job's split says may not fit."""
+        """Serialize a plan, and raise Failed if it is too large or workers could not parse it."""
         data = plan.to_bytes()
         try:
             zk.check_size(data, "its plan")
@@ -111,7 +124,7 @@ class Planning:
         return data
 
     def _made(self) -> tuple[Plan, str]:
-        """A new one, and the code that has cut it."""
+        """Return a new plan, and the digest of the code that split the input."""
         if self._prepared is None or self._prepared[-1] != code_of(self._manifest.job):
             self._prepared = self._cut(self._resources.chunk_size())
         chunk_size, made, array, code = self._prepared
@@ -128,7 +141,11 @@ class Planning:
     # -- the input --
 
     def named(self, array: str | None) -> str:
-        """What tasks read, relative to the volume: this array, or without one the upload itself."""
+        """Return the path of the tasks' input, relative to the shared volume.
+
+        Args:
+            array: The name of the array file that the split wrote, or None if tasks read the upload.
+        """
         if array is None:
             path = self._shared.upload(self._id, self._manifest.sha256)
         else:
@@ -136,7 +153,19 @@ class Planning:
         return str(path.relative_to(self._shared.folder))
 
     def mended(self, plan: Plan, named: str) -> str:
-        """What tasks read from now on, relative to the volume: somebody could not read ``named``."""
+        """Check the input that a task could not read, and recreate it if it is damaged.
+
+        Args:
+            plan: The job's plan.
+            named: The path of that input, relative to the shared volume.
+
+        Returns:
+            The path that tasks read from now on, relative to the shared volume.
+
+        Raises:
+            OtherCode: The job's code has changed since the plan was made.
+            Failed: A second split gave different pieces.
+        """
         if plan.input is None:
             self._source()
             return self.named(None)
@@ -156,6 +185,6 @@ class Planning:
         return self._resources.cut(self._id, self._manifest.job, self._source(), chunk_size)
 
     def _source(self) -> Path:
-        """The shared copy of the upload, put right if need be. Raises Damaged or OSError."""
+        """Return the shared copy of the upload, repaired if necessary. Raises Damaged or OSError."""
         source: Path = tpool.execute(self._resources.disk.whole, self._id, self._manifest)
         return source

@@ -1,4 +1,4 @@
-"""What a master has to work with: the same for all its jobs; and what it knows of a new one."""
+"""This module defines the resources that all jobs of a master share, and the state of a new job."""
 
 import time
 from collections.abc import Callable
@@ -17,17 +17,21 @@ from app.mapreduce.uploads import UploadDisk
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk
 
-# A split that is made: its chunk_size, what it gave, the name of the array that was written, if any, and the
-# code that made it.
+# A completed split: its chunk size, its result, the name of the array file if one was written, and the digest
+# of the code that made it.
 Prepared = tuple[int, Cutting, str | None, str]
 Step = Literal["end", "plan", "offer", "reduce", "clean"]
 
 
 class NewJob:
-    """A job whose upload this master has taken itself: nothing of it is in the store but that transaction.
+    """The state of a job whose upload this master has just accepted.
 
-    So the first try of a step looks for nothing that an earlier one may have left. That try may get no reply:
-    the next one looks. ``cut``: how its input was split while it was stored; None if that is yet to be done.
+    ZooKeeper holds only the upload's transaction for such a job. The first attempt at each step can
+    therefore skip looking for what an earlier attempt left behind. A later attempt must look, because the
+    first may have taken effect without a reply.
+
+    Args:
+        cut: The split that was made while the upload was stored, or None if it is still to be made.
     """
 
     def __init__(self, cut: Prepared | None = None) -> None:
@@ -35,7 +39,7 @@ class NewJob:
         self._tried = set[Step]()
 
     def first(self, step: Step) -> bool:
-        """Whether this is the first try, which begins now."""
+        """Record an attempt at ``step``, and return whether it is the first."""
         is_first = step not in self._tried
         self._tried.add(step)
         return is_first
@@ -43,29 +47,49 @@ class NewJob:
 
 @dataclass(frozen=True, slots=True)
 class Resources:
-    """One master's."""
+    """The objects that one master uses for all its jobs.
+
+    Attributes:
+        client: A connected ZooKeeper client.
+        primary: The primary whose epoch fences every decision.
+        disk: The worker's own disk.
+        shared: The shared volume.
+        computing: Runs the jobs' code.
+        history: The history to which ended jobs are moved.
+        chunk_size: Returns the currently configured chunk size.
+    """
 
     client: KazooClient
-    primary: Primary  # in whose name everything is decided
+    primary: Primary
     disk: UploadDisk
     shared: Volume
     computing: Computing
-    history: JobHistory  # where a job goes in the end
-    chunk_size: Callable[[], int]  # the configuration's value now
+    history: JobHistory
+    chunk_size: Callable[[], int]
 
     def read(self, path: str) -> bytes | None:
-        """A znode's bytes, or None. Raises one of zk.NO_REPLY."""
+        """Return the data of a znode, or None if it does not exist. Raises one of ``zk.NO_REPLY``."""
         found = zk.get(self.client, path, zk.Deadline(zk.STEP_S))
         return found[0] if found else None
 
     def attempt(self) -> str:
-        """A part of a file's name that no other master, and no earlier attempt, has used."""
+        """Return a tag for a file name that no other master and no earlier attempt has used."""
         return f"{self.primary.epoch.number}.{time.monotonic_ns():x}"
 
     def cut(
         self, job_id: str, job: str, source: Path, chunk_size: int, patience_s: float | None = None
     ) -> Prepared:
-        """Split an input, perhaps into a new array. Raises as of :meth:`JobProcess.call`."""
+        """Split an input into pieces, which may write a new array file.
+
+        This method raises the same errors as :meth:`JobProcess.call`.
+
+        Args:
+            job_id: The id of the job, in whose folder the array is written.
+            job: The name of the job.
+            source: The uploaded file.
+            chunk_size: The number of rows or lines in a piece.
+            patience_s: The longest time to wait for the job process, or None to wait without a limit.
+        """
         name, code = f"input.{self.attempt()}", code_of(job)
         array = self.shared.scratch(job_id, name)
         call = Cut(job=job, code=code, source=source, array=array, chunk_size=chunk_size)

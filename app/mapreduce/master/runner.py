@@ -1,8 +1,8 @@
-"""What the master does for one job: plan, offer, reduce, finish, clean up.
+"""This module takes one job through its steps on the master: plan, offer, reduce, finish and clean up.
 
-All of a job's state is in ZooKeeper and on the shared volume, and nothing here remembers more than it can
-read again: a new master goes on where the last one stopped. Everything decided is committed with a check of
-the epoch, so a paused master that wakes changes nothing.
+All of a job's state is in ZooKeeper and on the shared volume. The runner caches only what it can read
+again, so a new master continues where the last one stopped. Every decision is committed with a check of
+the epoch, so a deposed master that resumes after a pause cannot change anything.
 
     committed --plan--> planned --offer, phase by phase--> all done --finish--> result --clean--> history
 """
@@ -38,19 +38,26 @@ from app.zookeeper.reconcile import later, troubles_of
 
 log = logging.getLogger(__name__)
 
-# Seconds until the next try: at first, and longer each time up to the second while nothing changes.
+# The first and the longest retry delay in seconds. The delay grows while nothing changes.
 _BREATH_S, _REST_S = 0.5, 8.0
-_MOST_AT_ONCE = 100  # tasks of a job whose znodes go together with its record
+_MOST_AT_ONCE = 100  # up to this many tasks are deleted in the transaction that retires their job
 
 
 @dataclass(eq=False)
 class Runner:
-    """One job's run under one master."""
+    """The execution of one job by one master.
+
+    Attributes:
+        progress: The job's progress, which the runner updates.
+        _resources: The master's resources.
+        _on_progress: Called after ``progress`` has changed.
+        _new: The state of a job whose upload was just received, or None for a resumed job.
+    """
 
     _resources: Resources
     progress: Progress
     _on_progress: Notify
-    _new: NewJob | None = None  # of an upload that was just received
+    _new: NewJob | None = None
 
     def __post_init__(self) -> None:
         resources, progress = self._resources, self.progress
@@ -61,14 +68,18 @@ class Runner:
         self._planning = Planning(resources, progress, self._board, self._new)
         self._phases = Phases(resources, progress, self._planning, self._board, self._tell)
         self._reduced_value = ReducedValue(self._client, self._id, self._shared, self._primary.commit)
-        self._outputs: set[str] = set()  # the names of those that we have written, whatever came of them
-        self._may_be_gone = False  # whoever is tired of a job that waits deletes its record
-        self._raised = self._waited = 0  # tries that ended so
+        self._outputs: set[str] = set()  # every output file that we have started to write
+        self._may_be_gone = False  # a user may cancel a waiting job by deleting its record
+        self._raised = self._waited = 0  # attempts ended by the job's code, and by other errors
         self._troubles = troubles_of(self._client)
         self._failure: str | None = None
 
     def run(self) -> None:
-        """To the end, whatever comes between. Raises Fenced when another leads."""
+        """Run the job to its end, retrying after every error that is not permanent.
+
+        Raises:
+            Fenced: Another worker has become the master.
+        """
         while True:
             try:
                 self._advance()
@@ -84,24 +95,29 @@ class Runner:
                 self._rest_after(error)
 
     def someone_changed(self, *, left: bool) -> None:
-        """A worker has come; or has died, and the tasks that it held are open again."""
+        """Wake the job after a change of membership, if a worker has gone or the job is waiting.
+
+        Args:
+            left: True if a worker has gone, in which case its tasks are open again.
+        """
         if left or self.progress.waits is not None:
-            self._waited = 0  # the next try comes soon
+            self._waited = 0  # reset the backoff
             self._phases.events.put("nodes")
 
     def close(self) -> None:
+        """Clear the job's reported problem, and close its reduced value."""
         self._troubles.over(self._id)
         self._reduced_value.close()
 
-    # -- trouble --
+    # -- errors --
 
     def _rest_after(self, error: Exception) -> None:
-        """Wait, and say why, before the next try; or note that the job has failed."""
+        """Report an error and wait before the next attempt. Repeated errors of the job's code fail it."""
         pause_s = _BREATH_S
         if isinstance(error, Raised):
             log.warning("%s: %s", self._id, error)
             self._raised += 1
-            if self._raised >= MOST_ERRORS:  # as often as a task's code may raise
+            if self._raised >= MOST_ERRORS:  # the same limit as for a task's code
                 self._failure = f"{self._job} failed {MOST_ERRORS} times: {plain(error)}"
         else:
             self._waited += 1
@@ -112,23 +128,23 @@ class Runner:
             self._on_progress()
         rest, events = zk.Deadline(zk.jittered(pause_s)), self._phases.events
         with suppress(queue.Empty):
-            while events.get(timeout=rest.left_s) != "nodes":  # a task that is done changes nothing here
+            while events.get(timeout=rest.left_s) != "nodes":  # only a change of membership ends the wait
                 continue
 
     # -- from the plan to the result --
 
     def _advance(self) -> None:
-        """From whatever is stored to the end; may be called again at any time."""
+        """Take the job from its stored state to its end. It is safe to call this again at any time."""
         is_new = self._new is not None and self._new.first("end")
         ended = not is_new and self._resources.read(paths.result(self._id)) is not None
         if not (ended or is_new) and self._tell_from_history():
             return
         if self._may_be_gone and self._is_gone():
             zk.delete_all(self._client, [paths.board(self._id)], zk.Deadline(zk.STEP_S))
-            self.progress.number = self._history.next_number()  # it has ended, and is listed as such
-            if self.progress.result is None:  # it ends without a record, for there is no place for one
-                why = "somebody has deleted its record"
-                self.progress.result = Result(state="failed", error=why, **self._described())
+            self.progress.number = self._history.next_number()  # so that it is listed as ended
+            if self.progress.result is None:  # no znode is left to store the result under
+                reason = "somebody has deleted its record"
+                self.progress.result = Result(state="failed", error=reason, **self._described())
                 self._tell("failed")
             return
         if not ended and self._failure is not None:
@@ -139,7 +155,10 @@ class Runner:
         self._clean()
 
     def _tell_from_history(self) -> bool:
-        """Tell its end, if it is in the history already: by an attempt of ours that got no reply."""
+        """Report the job's end if it is already in the history, and return whether it is.
+
+        This happens when an earlier attempt moved the job but got no reply.
+        """
         ended = self._history.find(self._id)
         if ended is None:
             return False
@@ -148,12 +167,12 @@ class Runner:
         return True
 
     def _is_gone(self) -> bool:
-        """Whether the whole record was deleted; our server may have lagged."""
+        """Return whether the job's record was deleted. Sync first, because our server may lag."""
         zk.wait(self._client.sync_async(paths.JOBS), zk.Deadline(zk.STEP_S))
         return self._resources.read(paths.job(self._id)) is None and not self._tell_from_history()
 
     def _compute(self) -> None:
-        """Plan, every phase, the output, the result."""
+        """Plan the job, run every phase, write the output and store the result."""
         if self._job not in jobs.names():
             raise Refused(
                 f"there is no job {self._job!r} here: put its file back, or let another worker lead"
@@ -170,7 +189,7 @@ class Runner:
         self._finish(plan, given, done)
 
     def _reduced(self, plan: Plan, phase: str, done: list[Done]) -> Slice:
-        """The quorum object's value: read, or made and stored. Every master makes the same."""
+        """Return the reduced value, computing and storing it if needed. Every master computes the same."""
         is_first = self._new is not None and self._new.first("reduce")
         is_made = is_first or self._reduced_value.create(self._primary.commit)
         value = None if is_made else self._reduced_value.read()
@@ -190,7 +209,10 @@ class Runner:
         return value
 
     def _finish(self, plan: Plan, given: Slice, done: list[Done]) -> None:
-        """The output file, synced, and the result that names it. ``done``: of the last of several phases."""
+        """Write and sync the output file, then store the result that names it.
+
+        ``done`` holds the task results of the last phase, and is empty if the job has only one phase.
+        """
         name = f"{self._id}.{self._resources.attempt()}{plan.extension}"
         path = self._shared.result(name)
         self._outputs.add(name)
@@ -220,17 +242,19 @@ class Runner:
         )
 
     def _results(self, done: list[Done]) -> list[Slice]:
-        """Where tasks' results are."""
+        """Return the locations of the tasks' results."""
         return [
-            Slice(size=one.size, crc32=one.crc32, inline=one.inline)
-            if one.inline is not None
-            else Slice(size=one.size, crc32=one.crc32, file=self._shared.scratch(self._id, one.file or "?"))
-            for one in done
+            Slice(size=task.size, crc32=task.crc32, inline=task.inline)
+            if task.inline is not None
+            else Slice(
+                size=task.size, crc32=task.crc32, file=self._shared.scratch(self._id, task.file or "?")
+            )
+            for task in done
         ]
 
     @contextmanager
     def _reopening(self, phase: str, results: list[Slice]) -> Iterator[None]:
-        """A result of this phase that can't be read is none: its task is open again, and is waited for."""
+        """Reopen the tasks whose results are unreadable if the block raises Damaged, then re-raise."""
         try:
             yield
         except Damaged:
@@ -247,7 +271,7 @@ class Runner:
         return {"job": manifest.job, "name": manifest.name, "seconds": round(seconds, 3)}
 
     def _end(self, result: Result) -> None:
-        """Store what came of the job, once, and take it off the board."""
+        """Store the job's result unless one exists, and take the job off the board."""
 
         def build(transaction: Any) -> None:
             transaction.create(paths.result(self._id), result.to_bytes())
@@ -264,22 +288,25 @@ class Runner:
                 raise
 
     def _tell_end(self) -> None:
-        """The result is stored: its user hears of it at once, and cleaning up can take its time."""
+        """Report the stored result, so that the user does not have to wait for the clean-up."""
         progress = self.progress
         if progress.result is None and (data := self._resources.read(paths.result(self._id))) is not None:
             progress.result = checked_result(self._id, Result.from_bytes(data))
         if progress.result is not None and progress.state != progress.result.state:
-            self._tell(progress.result.state)  # also where an older read came after it
+            self._tell(progress.result.state)  # also if a stale read has overwritten the state
 
     def _clean(self) -> None:
-        """Remove what the job has created, but for its result; what tells of the rest goes last."""
+        """Remove everything that the job created, except its result.
+
+        The job's record and plan go last, so that a new master can finish an interrupted clean-up.
+        """
         progress = self.progress
         if not (rest := self._rest()):
             self._board.remove()
             self._reduced_value.forget(zk.Deadline(zk.STEP_S))
         tpool.execute(self._shared.forget, self._id)
-        if progress.result is not None:  # else nobody knows which output counts, and all stay
-            if self._new is None:  # other masters may have left some, and the folder of all has to be read
+        if progress.result is not None:  # otherwise the valid output is unknown, so keep them all
+            if self._new is None:  # earlier masters may have left outputs, so scan the folder
                 tpool.execute(self._shared.forget_outputs, self._id, progress.result.file)
             for name in self._outputs - {progress.result.file}:
                 tpool.execute(self._shared.result(name).unlink, missing_ok=True)
@@ -289,17 +316,17 @@ class Runner:
         except zk.TransactionFailed:
             if not rest:
                 raise
-            self._clean()  # one after the other: somebody is still at a task
+            self._clean()  # a worker still holds a task, so delete step by step
             return
         if moved is not None:
             progress.number = moved
-        elif rest:  # its decision was deleted, and so nothing went
+        elif rest:  # its decision was deleted, so nothing was removed
             self._clean()
         else:
             self._tell_from_history()
 
     def _rest(self) -> list[str]:
-        """A small job's znodes beside its record, to go with that; none where they have to go before."""
+        """Return the znodes to delete together with a small job's record, or [] to delete them first."""
         is_plain = self._new is not None and self._new.first("clean")
         result = self.progress.result
         if not is_plain or result is None or not 0 < result.tasks <= _MOST_AT_ONCE:

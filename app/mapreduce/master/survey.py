@@ -1,4 +1,7 @@
-"""What a new master finds: jobs to go on with, files that belong to none, and what may leave ``/jobs``."""
+"""This module is a new master's recovery scan.
+
+The scan resumes unfinished jobs, removes files that belong to no job, and moves ended jobs out of ``/jobs``.
+"""
 
 import logging
 import shutil
@@ -23,16 +26,26 @@ from app.zookeeper.reconcile import Shell, later
 
 log = logging.getLogger(__name__)
 
-# Seconds between two looks: longer than an upload is undecided, or a backup takes to drop its copy.
+# Seconds between scans: longer than an upload normally stays undecided, or a backup takes to drop its copy.
 _TIDY_S = 60.0
-_AGAIN_S, _AGAIN_MOST_S = 0.5, 8.0  # before what has failed is done again, longer each time
+_AGAIN_S, _AGAIN_MOST_S = 0.5, 8.0  # the first and the longest retry delay
 _FIRST_LOOK_S = 1.0
 _NOT_NOW: tuple[type[Exception], ...] = (*zk.NO_REPLY, NoNodeError, OSError)
 _NOT_REMOVED: tuple[type[Exception], ...] = (*_NOT_NOW, Refused, Malformed, zk.TransactionFailed)
 
 
 class Survey:
-    """One master's: once when it begins to lead, and then of what was aborted."""
+    """The recovery scan of a new master.
+
+    It resumes unfinished jobs and removes orphaned files at takeover, and cleans up aborted uploads
+    afterwards.
+
+    Args:
+        resources: The master's resources.
+        jobs: The master's job index.
+        running: The ids of the jobs that this master is running.
+        go_on: Resumes a job that the scan has found.
+    """
 
     def __init__(
         self, resources: Resources, jobs: JobList, running: Container[str], go_on: Callable[[Progress], None]
@@ -40,27 +53,32 @@ class Survey:
         self._client, self._primary = resources.client, resources.primary
         self._shared, self._history = resources.shared, resources.history
         self._jobs = jobs
-        self._running = running  # the ids of the jobs that this master runs
-        self._go_on = go_on  # runs one that was found
-        self._received: set[str] | None = set()  # None: nobody looks for strays any more
-        self._states: dict[str, str] = {}  # of what was unfinished when we looked last
-        self._left_alone: set[str] = set()  # that is said once
+        self._running = running
+        self._go_on = go_on
+        self._received: set[str] | None = set()  # None once the search for orphaned files is over
+        self._states: dict[str, str] = {}  # the states of the unfinished jobs at the last scan
+        self._left_alone: set[str] = set()  # unreadable jobs that have already been logged
         self._begun: Any = event.Event()
 
     def first_look(self) -> None:
-        """Return when the open jobs are known, too, or soon: else an ended one seems to be the newest."""
+        """Wait briefly for the first scan, so that a job listing does not omit the unfinished jobs."""
         self._begun.wait(timeout=_FIRST_LOOK_S)
 
     def received(self, job_id: str) -> None:
-        """This job's files are an upload's of this master, though there may be no record yet: no strays."""
+        """Protect the files of an upload to this master, which may have no record yet, from the scan."""
         if self._received is not None:
             self._received.add(job_id)
 
     def remove(self, files: list[Path], but: Container[str] = ()) -> None:
-        """Remove what is no longer needed: decided before, by name; done only while we lead. Never raises.
+        """Remove files that are no longer needed, if this worker is still the master. Never raises.
 
-        ZooKeeper can't fence a volume. A thread that is paused here removes late, but only what a master that
-        led has found to belong to no job. ``but``: the ids of jobs that may have been sent again since.
+        ZooKeeper cannot fence a volume, so the files are chosen by name before the epoch is checked. A
+        thread that is paused here removes them late, but it removes only files that a valid master found
+        to belong to no job.
+
+        Args:
+            files: The files and folders to remove.
+            but: The ids of jobs whose files are kept, because they may have been uploaded again since.
         """
         try:
             self._primary.commit(lambda nothing_more: None, zk.Deadline(zk.STEP_S))
@@ -69,7 +87,7 @@ class Survey:
             log.info("not removed now: %r", error)
 
     def follow(self) -> None:
-        """List the last jobs, go on with what is unfinished, remove what belongs to no job; then tidy."""
+        """Run the recovery scan until it succeeds, then clean up periodically until the thread is killed."""
         shell = Shell(self._client, "what there was before it led", _NOT_NOW)
         for work in (self._jobs.load, self._take_up):
             failed = 0
@@ -84,22 +102,23 @@ class Survey:
             shell.call(self._tidy)
 
     def _take_up(self) -> None:
-        # Files before records: what is there now and has no record then will never have one. A job that is
-        # over has some, too: a master that was deposed during an upload may copy it after the job's end.
+        # List the files before the records: a listed file that has no record afterwards will never get one.
+        # An ended job may have files too, because a master that was deposed during an upload may copy it
+        # after the job's end.
         files = tpool.execute(_files, self._shared)
         unfinished, over = _look(self._client)
         needed = {job_id for job_id in unfinished if self._take(job_id) != "aborted"}
         strays = [path for path in files if _job_of(path) not in needed]
-        assert self._received is not None  # until this has ended well
+        assert self._received is not None  # reset only after this method has succeeded
         self.remove(strays, but=self._received)
         if over:
             self._jobs.is_loaded = False
-        for _, job_id in sorted(over):  # one by one, in the order of their ends: users come first
+        for _, job_id in sorted(over):  # in order of ending; one at a time, so users are not delayed
             self._move(job_id)
-        self._jobs.load()  # with those that were moved without a reply
+        self._jobs.load()  # includes jobs whose move got no reply
 
     def _take(self, job_id: str) -> str:
-        """Go on with a job; its state. "aborted": its files belong to no job."""
+        """Resume a job if needed, and return its state. The files of an "aborted" job may be removed."""
         try:
             progress = self._jobs.find(job_id)
         except Malformed as error:
@@ -114,10 +133,12 @@ class Survey:
         return progress.state
 
     def _tidy(self) -> None:
-        """Go on with jobs that nobody runs: committed in doubt, or fenced while somebody had harmed /epoch.
+        """Resume jobs that are not running, and resolve uploads that stay undecided or aborted.
 
-        What is undecided for a while is in doubt, and its user doesn't ask again. What was aborted a while
-        ago may leave: its backup has dropped its copy by now.
+        A job may not be running because its commit was in doubt, or because it was fenced while ``/epoch``
+        was damaged. An upload that is undecided in two consecutive scans is in doubt and its user has not
+        retried, so it is submitted again. An upload that is aborted in two consecutive scans is moved to
+        the history, because its backup has dropped its copy by then.
         """
         known, before = self._jobs.known, self._states
         given_up = {job_id for job_id, progress in known.items() if progress.result is not None}
@@ -130,19 +151,19 @@ class Survey:
                 self._move(job_id)
 
     def _decide(self, job_id: str) -> None:
-        """As if its user had asked again."""
+        """Submit an undecided upload again, as if its user had retried."""
         found = zk.get(self._client, paths.job(job_id), zk.Deadline(zk.STEP_S))
         with suppress(Refused, InDoubt):
             if found is not None:
                 self._primary.submit(job_id, found[0])
 
     def _move(self, job_id: str) -> None:
-        """What is over, and clean, leaves ``/jobs``. Raises one of zk.NO_REPLY: then it is done again."""
+        """Move an ended and cleaned-up job out of ``/jobs``. Raises one of zk.NO_REPLY, for a retry."""
         try:
             progress = self._jobs.find(job_id)
             if progress is not None and progress.state == "aborted":
                 self._history.retire(job_id, progress.started)
-                tpool.execute(self._shared.forget, job_id)  # of an upload in doubt it is still there
+                tpool.execute(self._shared.forget, job_id)  # an upload that was in doubt still has files
             elif progress is not None:
                 moved = self._history.retire(job_id, progress.started, progress.manifest, progress.result)
                 if moved is not None:
@@ -155,11 +176,11 @@ class Survey:
 
 
 def _look(client: KazooClient) -> tuple[list[str], list[tuple[int, str]]]:
-    """The ids in ``/jobs``, of two kinds. Raises one of zk.NO_REPLY.
+    """Return the unfinished and the ended jobs in ``/jobs``. Raises one of zk.NO_REPLY.
 
-    The first are undecided, aborted, to go on with, or to be cleaned up, in the order of their uploads. The
-    others are over, each with the moment of its end: clean, but not in the history, for an older release has
-    left them there.
+    Unfinished jobs are undecided, aborted, running or not yet cleaned up. Their ids are in upload order.
+    Ended jobs are clean, but an older release did not move them to the history. Each is returned as its
+    end time and its id.
     """
     unfinished, over = list[tuple[int, str]](), list[tuple[int, str]]()
     for job_id, (record, end, plan) in every_job(client, paths.job, paths.result, paths.plan):
@@ -171,9 +192,9 @@ def _look(client: KazooClient) -> tuple[list[str], list[tuple[int, str]]]:
 
 
 def _files(shared: Volume) -> list[Path]:
-    """Uploads and scratch files on the shared volume. Blocks.
+    """Return the uploads and scratch files on the shared volume. Blocks.
 
-    A result that no record names is not looked for: it goes when it is old.
+    Results that no record names are not included, because they expire with age.
     """
     return [path for folder in (shared.uploads, shared.jobs) if folder.is_dir() for path in folder.iterdir()]
 
@@ -183,7 +204,7 @@ def _job_of(path: Path) -> str:
 
 
 def _unlink(files: list[Path], but: Container[str]) -> None:
-    """Remove files, and folders with all that is in them, but for these jobs'. Blocks."""
+    """Remove files and whole folders, except those of the jobs in ``but``. Blocks."""
     for path in files:
         if _job_of(path) in but:
             continue
