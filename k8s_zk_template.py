@@ -1,6 +1,7 @@
-"""The installed command, ``k8s-zk-template``: in the wheel this file is the package's ``__init__.py``.
+"""This module is the entry point of the installed command, ``k8s-zk-template``.
 
-All folders of the project stand inside of it, so that no ``app`` or ``lab`` gets into site-packages.
+In the wheel, this file is the package's ``__init__.py`` and all folders of the project are inside the
+package. That keeps the top-level names ``app`` and ``lab`` out of site-packages.
 """
 
 import os
@@ -10,9 +11,9 @@ from pathlib import Path
 
 
 def main() -> None:
-    """As ``python -m lab``, here and in every process that it starts."""
+    """Run ``python -m lab``, with the project importable in this process and in its child processes."""
     top = str(Path(__file__).resolve().parent)
     sys.path.insert(0, top)
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (top, os.environ.get("PYTHONPATH"))))
-    os.environ["PYTHONSAFEPATH"] = "1"  # a folder "app" where the user stands is not ours
+    os.environ["PYTHONSAFEPATH"] = "1"  # ignore a folder "app" in the user's working directory
     runpy.run_module("lab", run_name="__main__", alter_sys=False)

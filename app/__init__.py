@@ -1,4 +1,4 @@
-"""What runs in a pod: the worker, the three protocols and what the demos share."""
+"""This package contains what runs in a pod: the worker, the three protocols and the demos' shared code."""
 
 import importlib.util
 import os
@@ -6,22 +6,22 @@ import sys
 import warnings
 from collections.abc import Iterable
 
-# What app imports of others' packages: all of it, the worker's web site, and the worker with its jobs.
+# The third-party packages needed by all of app, by the worker's web site, and by the worker with its jobs.
 DEMO = ("eventlet", "kazoo", "pydantic", "rich")
 WEB = ("flask", "multipart", "werkzeug")
 WORKER = (*WEB, "icu4py", "numpy", "PIL")
 _USAGE = 2
 
 
-def demand(packages: "Iterable[str]") -> None:  # quoted: an older Python reads this, too
-    """End the process with one line if this Python lacks any of them."""
+def demand(packages: "Iterable[str]") -> None:  # quoted, so that older Pythons can run this
+    """Exit with a one-line message and status 2 if Python is too old or any of ``packages`` is missing."""
     from app.place import packages_remedy
 
     absent = [name for name in packages if importlib.util.find_spec(name) is None]
     if sys.version_info < (3, 11):  # noqa: UP036 (python3 may be an older one)
-        here = ".".join(map(str, sys.version_info[:2]))
+        version = ".".join(map(str, sys.version_info[:2]))
         message = (
-            f"Python 3.11 or newer is needed, this is {here}: `make demo PYTHON=python3.12` names another"
+            f"Python 3.11 or newer is needed, this is {version}: `make demo PYTHON=python3.12` names another"
         )
     elif absent:
         remedy = packages_remedy("demo" if packages == DEMO else "setup")
@@ -32,12 +32,12 @@ def demand(packages: "Iterable[str]") -> None:  # quoted: an older Python reads 
     raise SystemExit(_USAGE)
 
 
-# Here, as it comes before any other import of a demo, the worker or the laboratory: no traceback then.
+# This runs before any other import of a demo, the worker or the lab, so users get a message, not a traceback.
 demand(DEMO)
 
-# All of it must come before eventlet is imported, wherever that happens first. Its resolver mis-walks
-# Kubernetes search domains; each of its 20 threads would keep memory of its own, and six are enough for what
-# blocks here; and it is in maintenance, which it tells every user on import.
+# These settings must precede the first import of eventlet. Its DNS resolver mishandles Kubernetes search
+# domains. Each of its 20 default threads would hold memory, and six are enough for the blocking calls here.
+# It also warns on import that it is in maintenance mode.
 os.environ.setdefault("EVENTLET_NO_GREENDNS", "yes")
 os.environ.setdefault("EVENTLET_THREADPOOL_SIZE", "6")
 warnings.filterwarnings("ignore", message=r"\s*Eventlet is deprecated")

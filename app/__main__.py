@@ -1,8 +1,8 @@
-"""The worker: ``python -m app``. Wiring, and nothing else.
+"""This module starts a worker (``python -m app``). It only connects the parts.
 
-Nothing is monkey patched: kazoo has its own green handler, eventlet.wsgi green sockets of its own, and what
-blocks (disks, pictures, the Kubernetes API) runs in tpool's threads. Patched locks in those threads would be
-a trap.
+Nothing is monkey patched. kazoo has its own eventlet handler, eventlet.wsgi uses green sockets, and
+blocking work (disks, pictures, the Kubernetes API) runs in tpool's threads. Patched locks would be unsafe
+in those threads.
 """
 
 import os
@@ -15,7 +15,7 @@ if not IS_POSIX:
     sys.stderr.write(f"worker: {IN_WSL}\n")
     raise SystemExit(2)
 if __name__ == "__main__":
-    # Process 1 of a container hears no signal that it has no handler for, and the imports take a second.
+    # Process 1 of a container ignores signals that have no handler, and the imports take a second.
     signal.signal(signal.SIGTERM, lambda number, frame: os._exit(128 + number))
     import app
 
@@ -38,11 +38,12 @@ from app.worker import Worker
 log = logging.getLogger(__name__)
 
 USAGE = 2
-_FAREWELL_S = 2.0  # how long the last answers may take to leave, and the label to come off
-_ENDING_S = 6.0  # an orderly end takes a second or two. A supervisor rarely waits more than ten
+_FAREWELL_S = 2.0  # time allowed to send the last responses and to remove the pod's label
+_ENDING_S = 6.0  # a graceful shutdown takes a second or two; a supervisor rarely waits more than ten
 
 
 def main() -> int:
+    """Run the worker and its HTTP servers until it is stopped, and return the exit status."""
     tail = Tail()
     try:
         begin_log("INFO", "%(asctime)s %(levelname)s %(name)s: %(message)s")
@@ -62,10 +63,10 @@ def main() -> int:
         try:
             listener = listen(local.bind, port)
         except OSError as error:
-            why = f"can't listen on {joined(local.bind, port)} ({error.strerror}): choose another {name}"
-            print(f"worker: {why}", file=sys.stderr)  # noqa: T201 (before anybody reads the log)
+            reason = f"can't listen on {joined(local.bind, port)} ({error.strerror}): choose another {name}"
+            print(f"worker: {reason}", file=sys.stderr)  # noqa: T201 (before anybody reads the log)
             return USAGE
-        # Without its HTTP a worker is of no use: it ends, and its supervisor starts another.
+        # A worker is useless without HTTP, so it exits and its supervisor starts another.
         eventlet.spawn(serve, listener, application, limits).link(lambda thread: worker.stop())
 
     eventlet.spawn(_stop_on_signal, worker)
@@ -75,7 +76,10 @@ def main() -> int:
 
 
 def _stop_on_signal(worker: Worker) -> None:
-    """A handler could not wake a hub that waits; the byte that Python writes for each signal does."""
+    """Stop the worker on SIGTERM or SIGINT, and force an exit if the shutdown takes too long.
+
+    A signal handler cannot wake a waiting eventlet hub, but the byte written to the wakeup socket can.
+    """
     reading, writing = socket.socketpair()
     writing.setblocking(False)
     signal.set_wakeup_fd(writing.fileno())
@@ -93,5 +97,5 @@ if __name__ == "__main__":
     status = main()
     sys.stdout.flush()
     sys.stderr.flush()
-    # Threads of tpool and kazoo's atexit hook would hold the exit for the length of their work.
+    # Tpool's threads and kazoo's atexit hook would delay a normal exit until their work is done.
     os._exit(status)

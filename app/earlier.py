@@ -23,22 +23,31 @@ MOVED = {
     "proof.bench.pictures": "proof.bench.picture_floor",
     "proof.bench.worker": "proof.bench.worker_speed",
 }
-GONE = "app.demo.shelf"  # the hosts of 10.0's hard demo: other acts play on today's
+GONE = "app.demo.shelf"  # the replica hosts of 10.0's hard demo, which has no equivalent now
 
 
 def gone(what: str, script: str = "script") -> NoReturn:
-    """With the status of what can't run: 1 would say that a promise was broken."""
+    """Report that a feature of release 10.0 has been removed, and exit with status 2.
+
+    Status 2 means that the demo cannot run. Status 1 would mean that a guarantee was violated.
+
+    Args:
+        what: The name of the removed feature.
+        script: The current script that the user should copy instead.
+    """
     sys.stderr.write(f"{what} is of release 10.0: copy today's {script}, and move your acts there\n")
     sys.exit(2)
 
 
 class Finder(MetaPathFinder, Loader):
-    """Asked last, so only for what is nowhere else."""
+    """An import hook for the old module names. It is consulted last, so it never hides a real module."""
 
     def find_spec(self, name: str, path: object, target: object = None) -> ModuleSpec | None:
+        """Return a module spec if ``name`` is an old module name, otherwise None."""
         return ModuleSpec(name, self) if name in MOVED or name == GONE else None
 
     def exec_module(self, module: ModuleType) -> None:
+        """Print the module's new name and import it under the old one. Exit if the module was removed."""
         name = module.__name__
         if name == GONE:
             gone(name, "demo_hard_quorum.py")

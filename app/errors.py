@@ -19,11 +19,11 @@ from collections.abc import Sequence
 
 
 class LessonError(Exception):
-    """Base of all. The message is one line: the cause, and what to do about it."""
+    """The base class of the errors here. The message is one line with the cause and a remedy."""
 
 
 class BadSettingError(LessonError):
-    """An environment variable or an option is outside what can work."""
+    """An environment variable or an option has an invalid value."""
 
 
 class Unreachable(LessonError):
@@ -35,51 +35,55 @@ class ServerPolicyError(Unreachable):
 
 
 class Malformed(LessonError):
-    """The bytes in a znode don't fit their schema. Nothing was taken from them."""
+    """The data in a znode does not match its schema. None of it was used."""
 
 
 class Unreadable(Malformed):
-    """A znode's access list keeps us out. Nothing was taken from it, and nothing changed."""
+    """A znode's ACL denies access. Nothing was read or changed."""
 
 
 class PayloadUnavailable(LessonError):
-    """What a payload stands for is unavailable here, for now or permanently: so it can't be kept."""
+    """The data that a payload refers to is unavailable, for now or permanently, so it can't be stored."""
 
 
 class Refused(LessonError):
-    """The operation provably did not happen and never will: it may be tried again, or dropped."""
+    """The operation definitely did not happen and never will. It is safe to retry it or to drop it."""
 
 
 class Fenced(Refused):
-    """A newer epoch has been raised: the caller is deposed, and the store refused its request."""
+    """A newer epoch has begun, so the caller is deposed and ZooKeeper rejected its request."""
 
 
 class NoBackup(Refused):
-    """No backup is alive and up to date, so a promise of two copies can't be made. Nothing was written."""
+    """No backup is alive and up to date, so two copies can't be guaranteed. Nothing was written."""
 
 
 class Aborted(Refused):
-    """The one decision on this transaction is "aborted": it is not stored, and never will be."""
+    """The final decision on this transaction is "aborted". It is not stored and never will be."""
 
 
 class TooFewReplicas(Refused):
-    """Too few replicas are served for this quorum. Nothing was written."""
+    """Too few replicas are available for this quorum. Nothing was written."""
 
 
 class IdConflict(Refused):
-    """The id already belongs to another payload: a new request takes a new id."""
+    """The id already belongs to another payload. A new request needs a new id."""
 
 
 class NotMaster(Refused):
-    """Only the master answers this, and this worker isn't it; the message names the master."""
+    """Only the master handles this request, and this worker is not the master. The message names it."""
 
 
 class TooLarge(Refused):
-    """An upload over the limit; nothing of it is kept."""
+    """An upload exceeds the size limit. Nothing was stored."""
 
 
 class Busy(Refused):
-    """There is no room for it now; nothing of it is kept. ``retry_after_s``: when there may be."""
+    """There is no capacity for the request now. Nothing was stored.
+
+    Attributes:
+        retry_after_s: The number of seconds after which a retry may succeed.
+    """
 
     def __init__(self, message: str, retry_after_s: int = 1) -> None:
         super().__init__(message)
@@ -87,9 +91,15 @@ class Busy(Refused):
 
 
 class InDoubt(LessonError):
-    """Unknown: it may have happened, or may still happen."""
+    """The outcome of the operation is unknown: it may have happened, or may still happen.
+
+    Attributes:
+        ask_again: The value with which the caller can find out the outcome, such as a transaction's id or
+            a write's version.
+        holders: The indices of the replicas that are known to hold the value, where that applies.
+    """
 
     def __init__(self, message: str, *, ask_again: object = None, holders: Sequence[int] = ()) -> None:
         super().__init__(message)
-        self.ask_again = ask_again  # with this one learns the outcome: a transaction's id, a write's version
-        self.holders = tuple(holders)  # replicas known to hold the value, by number, where that has a meaning
+        self.ask_again = ask_again
+        self.holders = tuple(holders)

@@ -1,4 +1,4 @@
-"""Look at a znode: ``python -m app.look PATH`` prints what it holds, its numbers, and its children."""
+"""This module inspects a znode: ``python -m app.look PATH`` prints its data, version, zxid and children."""
 
 import os
 import sys
@@ -12,12 +12,13 @@ from app.place import Parser
 from app.settings import Settings
 from app.zookeeper import client as zk
 
-PROGRAM = globals().get("PROGRAM", "python -m app.look")  # or as the laboratory was told to run it
+PROGRAM = globals().get("PROGRAM", "python -m app.look")  # the lab passes in its own command name
 PATIENCE_S = zk.CONNECT_DEADLINE_S
 _SESSION_S = 10.0
 
 
 def main(argv: Sequence[str]) -> int:
+    """Print the znode named in ``argv`` and return the exit status: 0, or 3 if it can't be read."""
     parser = Parser(prog=PROGRAM, description="Look at a znode: what it holds, its numbers, its children.")
     parser.add_argument("path", metavar="PATH", help="for example /config/mapreduce_params")
     given = parser.parse_args(argv).path
@@ -35,10 +36,15 @@ def main(argv: Sequence[str]) -> int:
 
 
 def described(client: Any, path: str) -> str:
-    """The znode as a few lines of text. Raises Unreachable, or Unreadable."""
+    """Return a znode's metadata, data and children as a few lines of text.
+
+    Raises:
+        Unreachable: ZooKeeper did not reply.
+        Unreadable: The znode's ACL denies access.
+    """
     deadline = zk.Deadline(zk.STEP_S)
     try:
-        zk.wait(client.sync_async(path), deadline)  # its server may lag behind what is on the screen
+        zk.wait(client.sync_async(path), deadline)  # our server may lag behind what the user has seen
         found = zk.get(client, path, deadline)
         children = zk.wait(client.get_children_async(path), deadline) if found else []
     except zk.NO_REPLY as error:

@@ -1,6 +1,7 @@
-"""How a user calls this project where it stands: with make, by the installed command, or as a module.
+"""This module formats commands and advice to match how the project is run (make, installed, or module).
 
-What is printed as a remedy must work when it is typed. (Read by older Pythons, too: no new syntax.)
+Any command that is printed as advice must work when the user types it. Older Pythons also import this
+module, so it must not use new syntax.
 """
 
 import argparse
@@ -19,14 +20,21 @@ Number = TypeVar("Number", int, float)
 
 
 class Parser(argparse.ArgumentParser):
-    """Says what is wrong in one line; --help has the rest."""
+    """An argument parser that reports an error in one line and refers to ``--help`` for the rest."""
 
     def error(self, message: str) -> NoReturn:
+        """Print the message and exit with status 2."""
         self.exit(2, f"{self.prog}: {message} (--help lists the options)\n")
 
 
 def number_of(what: str, least: Number, most: Number) -> "Callable[[str], Number]":
-    """A number as an option's ``type``, whole if these are; any other text is refused in a sentence."""
+    """Return an argparse ``type`` function that accepts a number within a range.
+
+    Args:
+        what: What the number counts, for the error message.
+        least: The minimum. If it is an int, only integers are accepted.
+        most: The maximum.
+    """
 
     def parse(text: str) -> Number:
         with suppress(ValueError):
@@ -38,32 +46,42 @@ def number_of(what: str, least: Number, most: Number) -> "Callable[[str], Number
 
 
 def command(name: str, options: str = "") -> str:
-    """``make demo OPTIONS="--step"`` in a clone, ``k8s-zk-template demo --step`` where it is installed."""
+    """Return the command line that runs the lab command ``name`` with ``options`` in this installation.
+
+    For example, it is ``make demo OPTIONS="--step"`` in a clone, and ``k8s-zk-template demo --step`` if
+    the project is installed.
+    """
     if is_clone() and os.name != "nt":
         return f'make {name} OPTIONS="{options}"' if options else f"make {name}"
     return f"{'python -m lab' if is_clone() else installed()} {name} {options}".rstrip()
 
 
 def is_clone() -> bool:
-    """Whether it is called where it is changed; else it is installed, and no module of it can be typed."""
+    """Return whether the project runs from a clone. If it is installed, ``python -m`` can't run it."""
     return (_TOP / "Makefile").is_file() and "LAB_INSTALLED" not in os.environ
 
 
 def python() -> str:
-    """This Python, which has the packages, as it can be typed."""
-    path, here = Path(sys.executable), Path.cwd()
-    return str(path.relative_to(here) if here in path.parents else path)
+    """Return the path of this Python interpreter, relative to the working directory if it is inside it."""
+    path, cwd = Path(sys.executable), Path.cwd()
+    return str(path.relative_to(cwd) if cwd in path.parents else path)
 
 
 def packages_remedy(name: str) -> str:
-    """What helps a Python without its packages; in Debian's, Ubuntu's and Homebrew's pip installs nothing."""
+    """Return advice on installing missing packages, using the make target ``name`` in a clone.
+
+    make is suggested first because pip refuses to install into the Python of Debian, Ubuntu and Homebrew.
+    """
     if is_clone() and os.name != "nt":
         return f"`{command(name)}` makes a Python that has them; or `pip install -r requirements.txt`"
     return f"`{python()} -m pip install -r {_TOP / 'requirements.txt'}`"
 
 
 def installed() -> str:
-    """Its name; or where it stands, if no shell finds it: so after README's three lines for Windows."""
+    """Return the name of the installed command, or its path if it is not on PATH.
+
+    The path is needed after the installation steps for Windows in docs/install.md.
+    """
     found = shutil.which(INSTALLED, path=str(Path(sys.executable).parent))
     if found is None or shutil.which(INSTALLED) is not None:
         return INSTALLED
@@ -72,12 +90,12 @@ def installed() -> str:
 
 
 def in_a_pod() -> bool:
-    """Whether Kubernetes runs this process: the image has neither make nor the laboratory."""
+    """Return whether this process runs in Kubernetes, where the image has neither make nor the lab."""
     return "KUBERNETES_SERVICE_HOST" in os.environ
 
 
 def zookeeper_remedy() -> str:
-    """What helps who finds no ZooKeeper."""
+    """Return advice for a user who cannot reach ZooKeeper."""
     if in_a_pod():
         return "`kubectl get pods -l app=zookeeper` shows whether its servers run"
     if os.environ.get("ZK_HOSTS"):
@@ -86,7 +104,7 @@ def zookeeper_remedy() -> str:
 
 
 def workers_remedy() -> str:
-    """What helps who finds too few live workers."""
+    """Return advice for a user who has too few live workers."""
     if in_a_pod():
         return "`kubectl get pods -l app=zk-app` shows whether they run, `kubectl get nodes` their nodes"
     return f"`{command('lab')}` starts five, `{command('deploy')}` a cluster"

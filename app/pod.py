@@ -1,4 +1,4 @@
-"""One worker with its web site, as ``python -m app`` has it, a simulation, and a lab in one process."""
+"""This module assembles a worker and its web site for ``python -m app``, simulations and the lab."""
 
 from collections.abc import Callable
 from functools import cached_property
@@ -16,14 +16,26 @@ if TYPE_CHECKING:
 
 
 class Pod:
-    """Not yet running: :meth:`Worker.run` is for the caller, and so is whoever serves the site."""
+    """A worker with its web site. The caller runs :meth:`Worker.run` and serves the site.
+
+    Args:
+        settings: The settings that every process has.
+        local: The worker's settings.
+        tail: The log handler that keeps recent lines for the web UI.
+        on_step: Replaces the default callback for the steps of a transaction.
+        computing: Replaces the default process for the jobs' code.
+        connect: Replaces the default function that connects to ZooKeeper.
+
+    Attributes:
+        worker: The worker, which is not running yet.
+    """
 
     def __init__(
         self,
         settings: Settings,
         local: WorkerSettings,
         tail: Tail,
-        *,  # in the place of the worker's usual ones:
+        *,
         on_step: Callable[[str, str], None] | None = None,
         computing: Computing | None = None,
         connect: Callable[[], Any] | None = None,
@@ -38,13 +50,13 @@ class Pod:
 
     @cached_property
     def site(self) -> Any:
-        """Made when it is first needed: it is some work."""
+        """The WSGI application. It is built on first use, because that takes some time."""
         more = self._room.routes(self.worker) if self._room else ()
         return site(self.worker, self._events, self._tail, more)
 
 
 def _classroom(settings: Settings, local: WorkerSettings) -> "Classroom | None":
-    """What ``CLASSROOM=1`` adds; without it nothing of that is imported."""
+    """Return the classroom features if ``CLASSROOM=1``. Otherwise they are not even imported."""
     if not local.classroom:
         return None
     from app.classroom.room import Classroom

@@ -1,7 +1,8 @@
-"""What a worker does while one session lasts: it holds its seat and its slot, computes, and perhaps leads.
+"""This module runs a worker's roles for the duration of one ZooKeeper session.
 
-Roles are taken, never configured: the first in line of the election leads, the next backs up, each of five
-hosts one replica of every quorum object, and all of them compute.
+Roles are acquired at run time, never configured. The first candidate in the election is the master, and
+the next is the backup. Five workers each host one replica of every quorum object. All workers compute
+tasks.
 """
 
 import json
@@ -37,13 +38,25 @@ from app.zookeeper.reconcile import troubles_of
 
 log = logging.getLogger(__name__)
 
-# What a job does is told to the others only if it lasts: most are over before anybody could look.
+# Work on a job is announced only if it lasts this long, because most jobs end before anyone could see it.
 _DOING_AFTER_S = 0.5
 
 
 @dataclass(frozen=True, slots=True)
 class Own:
-    """What a worker has whatever becomes of its session; the three calls as of ``Worker``."""
+    """The parts of a worker that outlive its ZooKeeper sessions.
+
+    Attributes:
+        settings: The settings that every process has.
+        local: The worker's settings.
+        shared: The shared volume.
+        disk: The worker's own disk.
+        computing: Runs the jobs' code.
+        label: The Kubernetes label that marks the master's pod.
+        on_cluster: Called when a worker joins, leaves or changes its role.
+        on_job: Called when a job makes progress.
+        on_step: Called with the name of a transaction's step and the job's id.
+    """
 
     settings: Settings
     local: WorkerSettings
@@ -57,11 +70,28 @@ class Own:
 
     @property
     def name(self) -> str:
+        """The worker's name, which is the name of its pod."""
         return self.settings.pod_name
 
 
 class WorkerSession:
-    """What lives with one client: ended as a whole, and begun anew."""
+    """The parts of a worker that depend on one ZooKeeper client. They are stopped and recreated together.
+
+    Args:
+        own: The parts that outlive the session.
+        client: A connected ZooKeeper client.
+
+    Attributes:
+        silence: Measures how long the client has been disconnected.
+        nodes: The cluster's membership.
+        slot: The replica index that this worker hosts, if any.
+        config: This worker's replica of the eventually consistent configuration.
+        member: This worker's participation in the election and in primary-backup replication.
+        sweeper: Removes the uploads of ended jobs from this worker's disk.
+        crew: Runs the tasks of all jobs on the board.
+        guests: The remote participants that this worker runs for demos.
+        master: The master role while this worker holds it, otherwise None.
+    """
 
     def __init__(self, own: Own, client: KazooClient) -> None:
         self._own = own
@@ -81,10 +111,10 @@ class WorkerSession:
             expire_records=False,  # a record is a job; the master moves it to /ended when the job is over
         )
         self.sweeper = Sweeper(client, own.disk)
-        hands_for = partial(TaskWorker, client, name, own.shared, own.computing, self._share)
-        self.crew = TaskWorkers(client, hands_for, self._doing_changed, self.sweeper.job_ended)
+        new_task_worker = partial(TaskWorker, client, name, own.shared, own.computing, self._share)
+        self.crew = TaskWorkers(client, new_task_worker, self._doing_changed, self.sweeper.job_ended)
         self.guests = Guests(client, name, own.settings.zk_hosts, own.local.backup_dir / "guests")
-        # Ended in the opposite order: a leader hands over first, and a demo's guests wait for nothing.
+        # Stopped in reverse order, so that a master hands over first and nothing waits for a demo's guests.
         self._roles = (
             self.guests, self.nodes, self.config, self.slot, self.sweeper, self.crew, self.member
         )  # fmt: skip
@@ -96,6 +126,7 @@ class WorkerSession:
         self.master: Master | None = None
 
     def start(self) -> None:
+        """Create the initial znodes if they are missing, and start all roles."""
         deadline = zk.Deadline(zk.CONNECT_DEADLINE_S)
         prepare(self.client, deadline)
         publish_first(self.client, deadline)
@@ -105,7 +136,7 @@ class WorkerSession:
             self._started.append(role)
 
     def stop(self) -> None:
-        """Stop acting. The session, and what it holds, is the caller's to end."""
+        """Stop all roles. The caller closes the session, which removes its ephemeral znodes."""
         self.silence.stop()
         for role in reversed(self._started):
             role.stop()
@@ -116,30 +147,35 @@ class WorkerSession:
 
     @property
     def role(self) -> str:
+        """The worker's current role: "master", "backup" or "worker"."""
         if self.master is not None and self.member.primary is not None:
             return "master"
         return "backup" if self.member.backup is not None else "worker"
 
     @property
     def epoch(self) -> int | None:
-        """The epoch in which it leads or backs up."""
+        """The epoch in which this worker is the master or the backup, or None if it is neither."""
         if self.master is not None:
             return self.master.primary.epoch.number
         return self.member.backup.epoch.number if self.member.backup else None
 
     def leader(self) -> tuple[str, str] | None:
-        """(name, url) of who leads, as the nodes say of themselves. Raises one of zk.NO_REPLY."""
+        """Return the name and URL of the worker that describes itself as master, or None.
+
+        Raises:
+            zk.NO_REPLY: ZooKeeper did not reply.
+        """
         for node in self.cluster():
             if node["role"] == "master":
                 return node["pod"], node["url"]
         return None
 
     def cluster(self) -> list[dict[str, Any]]:
-        """What every node says of itself. Raises one of zk.NO_REPLY."""
-        told = described(self.client)
-        return [{"pod": name, "role": "worker", "url": "", **node} for name, node in told.items()]
+        """Return the description that each live worker publishes. Raises one of ``zk.NO_REPLY``."""
+        descriptions = described(self.client)
+        return [{"pod": name, "role": "worker", "url": "", **node} for name, node in descriptions.items()]
 
-    # -- what the parts tell --
+    # -- callbacks of the roles --
 
     def _description(self, copy: Copy) -> bytes:
         return json.dumps(
@@ -155,15 +191,15 @@ class WorkerSession:
         ).encode()
 
     def _share(self) -> tuple[int, int]:
-        """Where this worker begins among those who share a job's tasks."""
+        """Return this worker's position among the live workers, and their number."""
         names = sorted(self.nodes.live | {self._own.name})
         return names.index(self._own.name), len(names)
 
     def _changed(self) -> None:
-        """A role has been taken or lost, perhaps.
+        """Start or stop the master after a possible change of role.
 
-        While the connection is away the master is kept and not asked: if no other takes over, it goes
-        on with the uploads and jobs that it has in hand.
+        While the connection is suspended, the master is kept but gets no requests. If no other worker
+        takes over, it then continues with its uploads and jobs.
         """
         primary = self.member.leadership
         if self.master is not None and self.master.primary is not primary:
@@ -191,19 +227,22 @@ class WorkerSession:
         return Master(resources, self.nodes, min_nodes=self._min_nodes, limits=limits, on_event=own.on_job)
 
     def _chunk_size(self) -> int:
-        """From our copy of the eventual configuration: it may be stale, and the plan keeps what it was."""
+        """Return the chunk size from our replica. It may be stale, so the plan records the value used."""
         value = (self.config.copy.value or INITIAL)["chunk_size"]
         assert isinstance(value, int)  # parsed by its schema
         return value
 
     def _min_nodes(self) -> int:
-        """In a classroom the configuration may say another number: so the next master knows it, too."""
+        """Return the number of workers that an upload requires.
+
+        In classroom mode the replicated configuration can override it, so the next master uses it too.
+        """
         local = self._own.local
         chosen = (self.config.copy.value or INITIAL).get("min_nodes") if local.classroom else None
         return chosen if isinstance(chosen, int) else local.min_nodes
 
     def _stepped(self, step: str, job_id: str) -> None:
-        """A step of a transaction, here as primary or as backup."""
+        """Log and report a transaction step that this worker took as primary or backup."""
         log.info("%s: %s", job_id, step)
         self._own.on_step(step, job_id)
 

@@ -1,4 +1,4 @@
-"""The environment, read once into one frozen, validated value and passed in from there."""
+"""This module reads environment variables once into frozen, validated objects that are passed around."""
 
 import logging
 import math
@@ -14,23 +14,23 @@ from pathlib import Path
 from app.errors import BadSettingError
 from app.system import container_bytes
 
-ALL = "::"  # every address of this machine, of both families where there are two
-# The name that the manifests give ZooKeeper's client service, as in the notes.
+ALL = "::"  # all addresses of this machine, both IPv4 and IPv6 where available
+# The name of ZooKeeper's client service in the manifests, as in the lecture notes.
 DEFAULT_ZK_HOSTS = "zookeeper:2181"
 
-DEFAULT_PORT = 5000  # the notes' service routes to this port
+DEFAULT_PORT = 5000  # the service in the lecture notes routes to this port
 # Long enough for a busy laptop, short enough that a class sees a dead master replaced within ten seconds.
 DEFAULT_SESSION_TIMEOUT_S = 6.0
-DEFAULT_MAX_UPLOAD_MIB = 256  # a photo is a few MiB, the largest picture that a job takes about 200
-# Of the container's memory: the worker itself (60), a demo by kubectl exec (60), and what both may grow.
+DEFAULT_MAX_UPLOAD_MIB = 256  # a photo takes a few MiB; the largest picture that a job accepts, about 200
+# Container memory reserved for the worker (60), a demo run by kubectl exec (60), and their growth.
 WORKER_NEEDS_MIB = 160
-# Python, numpy and Pillow take 60. More than the most is nobody's by default: five workers share a laptop.
+# Python, numpy and Pillow take 60 MiB. The default is capped because five workers may share a laptop.
 LEAST_JOB_MEMORY_MIB, MOST_JOB_MEMORY_MIB = 96, 1024
-DEFAULT_UPLOAD_TIMEOUT_S = 600  # the largest upload at 3.5 Mbit/s: a home's uplink
-SERVICE = "master-service"  # what the manifests call the service that leads to the master
+DEFAULT_UPLOAD_TIMEOUT_S = 600  # the largest upload on a home uplink of 3.5 Mbit/s
+SERVICE = "master-service"  # the service in the manifests that routes to the master
 DEFAULT_NAMESPACE = "default"
 
-# What Kubernetes calls a pod, or a person a worker; it becomes the name of a znode.
+# A valid name for a pod or a worker. It becomes the name of a znode.
 _POD = re.compile(r"[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?")
 _NAME = re.compile(r"\*|[a-z0-9_]([a-z0-9_.-]{0,251}[a-z0-9])?")
 _SERVER = re.compile(r"(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):(?P<port>[0-9]{1,5})")
@@ -40,16 +40,26 @@ _ORIGIN = re.compile(r"https?://([a-z0-9_.-]+|\[[0-9a-f:.]+\])(:[0-9]{1,5})?")
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What a process is told from outside."""
+    """The settings that every process needs.
 
-    zk_hosts: str  # host:port[,host:port...], without a chroot; an IPv6 address stands in brackets
-    pod_name: str  # this participant's name
+    Attributes:
+        zk_hosts: The ZooKeeper servers as ``host:port[,host:port...]``, without a chroot. An IPv6 address
+            is written in brackets.
+        pod_name: This participant's name.
+    """
+
+    zk_hosts: str
+    pod_name: str
 
     @classmethod
     def from_environment(cls, environ: Mapping[str, str]) -> "Settings":
-        """Read and validate. Raises BadSettingError with one line that names the variable."""
+        """Read and validate the settings.
+
+        Raises:
+            BadSettingError: A variable is invalid. The one-line message names it.
+        """
         pod = environ.get("POD_NAME", "local")
-        zk_auth(environ)  # every client reads it; what is wrong with it is said now
+        zk_auth(environ)  # every client reads ZK_AUTH later, so report an invalid value now
         if not _POD.fullmatch(pod):
             raise BadSettingError(f"POD_NAME: {pod!r} is not a pod's name; for example POD_NAME=worker-1")
         return cls(
@@ -60,20 +70,49 @@ class Settings:
 
 @dataclass(frozen=True, slots=True)
 class Kubernetes:
-    """Where a pod lives."""
+    """The Kubernetes cluster that a pod runs in.
 
-    host: str  # of the API; it may be an IPv6 address
+    Attributes:
+        host: The address of the API server, which may be an IPv6 address.
+        port: The port of the API server.
+        namespace: The pod's namespace.
+    """
+
+    host: str
     port: int
-    namespace: str  # the pod's
+    namespace: str
 
 
 @dataclass(frozen=True, slots=True)
 class WorkerSettings:
-    """What a worker is told from outside, beside :class:`Settings`; docs/settings.md has each variable."""
+    """The settings that a worker needs in addition to :class:`Settings`. See docs/settings.md.
+
+    Attributes:
+        bind: The address that the HTTP server listens on.
+        port: The port that the HTTP server listens on.
+        url: The URL at which other workers reach this worker.
+        shared_dir: The volume that all workers mount.
+        backup_dir: The worker's own disk.
+        min_nodes: The number of live workers that a new upload requires.
+        session_timeout_s: The ZooKeeper session timeout.
+        max_upload_bytes: The maximum size of one upload.
+        results_kept_s: How long a result is kept.
+        results_kept_bytes: The total size above which the oldest results are removed.
+        job_memory_bytes: The memory limit of the process that runs a job's code.
+        task_timeout_s: The time limit of one call of a job's code.
+        kubernetes: The cluster that the worker's pod runs in, or None outside Kubernetes.
+        probe_port: The port of a second server for health probes, if any.
+        upload_timeout_s: The time limit for receiving one upload.
+        allowed_hosts: Additional host names under which the worker responds.
+        trusted_origins: Other origins whose pages may send requests that change state.
+        classroom: Whether the web UI can inject faults and change ``min_nodes``.
+        class_url: The URL at which a class reaches the web UI, shown as a QR code.
+        machine: The node that the worker's pod runs on, if that is known.
+    """
 
     bind: str
     port: int
-    url: str  # where others reach it
+    url: str
     shared_dir: Path
     backup_dir: Path
     min_nodes: int
@@ -83,18 +122,22 @@ class WorkerSettings:
     results_kept_bytes: int
     job_memory_bytes: int
     task_timeout_s: float
-    kubernetes: Kubernetes | None  # where its pod lives
+    kubernetes: Kubernetes | None
     probe_port: int | None = None
     upload_timeout_s: float = DEFAULT_UPLOAD_TIMEOUT_S
     allowed_hosts: frozenset[str] = frozenset()
     trusted_origins: frozenset[str] = frozenset()
     classroom: bool = False
     class_url: str = ""
-    machine: str = ""  # the node that its pod is on, if that is known
+    machine: str = ""
 
     @classmethod
     def from_environment(cls, environ: Mapping[str, str]) -> "WorkerSettings":
-        """Read and validate. Raises BadSettingError with one line that names the variable."""
+        """Read and validate the settings, and create the two folders if they are missing.
+
+        Raises:
+            BadSettingError: A variable is invalid. The one-line message names it.
+        """
         number = partial(_number, environ)
         bind = environ.get("BIND", ALL)
         port = int(number("PORT", DEFAULT_PORT, 1, 65535))
@@ -105,7 +148,7 @@ class WorkerSettings:
             url=f"http://{joined(host, port)}",
             shared_dir=_writable("SHARED_DIR", environ.get("SHARED_DIR", "/shared")),
             backup_dir=_writable("BACKUP_DIR", environ.get("BACKUP_DIR", "/backup")),
-            # The course's cluster: with fewer live workers an upload is refused.
+            # Five is the size of the course's cluster. With fewer live workers, an upload is refused.
             min_nodes=int(number("MIN_NODES", 5, 1, 1000)),
             session_timeout_s=number("SESSION_TIMEOUT_S", DEFAULT_SESSION_TIMEOUT_S, 1, 60),
             max_upload_bytes=int(number("MAX_UPLOAD_MIB", DEFAULT_MAX_UPLOAD_MIB, 1, 100_000)) << 20,
@@ -113,7 +156,7 @@ class WorkerSettings:
             results_kept_bytes=int(number("RESULTS_KEPT_MIB", 2048, 1, 10**9)) << 20,
             job_memory_bytes=int(number("JOB_MEMORY_MIB", _job_memory_mib(), LEAST_JOB_MEMORY_MIB, 1_000_000))
             << 20,
-            # Of one call of a job's code: the largest picture takes a busy laptop half of it.
+            # On a busy laptop, one call on the largest picture takes half of the default.
             task_timeout_s=number("TASK_TIMEOUT_S", 60, 1, 3600),
             kubernetes=_kubernetes(environ),
             probe_port=_probe_port(environ, port),
@@ -129,7 +172,7 @@ class WorkerSettings:
 
 
 def _job_memory_mib() -> int:
-    """What the container has, less what the worker needs."""
+    """Return the default memory limit for jobs: the container's limit minus what the worker needs."""
     limit = container_bytes()
     left = MOST_JOB_MEMORY_MIB if limit is None else (limit >> 20) - WORKER_NEEDS_MIB
     return max(LEAST_JOB_MEMORY_MIB, min(left, MOST_JOB_MEMORY_MIB))
@@ -158,15 +201,15 @@ def _number(environ: Mapping[str, str], name: str, default: float, least: float,
 def _probe_port(environ: Mapping[str, str], port: int) -> int | None:
     if not environ.get("PROBE_PORT"):
         return None
-    if (own := int(_number(environ, "PROBE_PORT", port + 1, 1, 65535))) == port:
-        raise BadSettingError(f"PROBE_PORT: {own} is PORT already; for example PROBE_PORT={port + 1}")
-    return own
+    if (probe_port := int(_number(environ, "PROBE_PORT", port + 1, 1, 65535))) == port:
+        raise BadSettingError(f"PROBE_PORT: {probe_port} is PORT already; for example PROBE_PORT={port + 1}")
+    return probe_port
 
 
 def _listed(
     environ: Mapping[str, str], name: str, fits: re.Pattern[str], what: str, example: str
 ) -> frozenset[str]:
-    """The words between commas, in lower case."""
+    """Return the comma-separated values of a variable in lower case, after validating each."""
     words = {word.strip().lower() for word in environ.get(name, "").split(",")} - {""}
     for word in sorted(words):
         if not fits.fullmatch(word):
@@ -175,7 +218,7 @@ def _listed(
 
 
 def _writable(name: str, text: str) -> Path:
-    """A folder that this process can write to: found out now, not when somebody's upload fails."""
+    """Create a folder and check that it is writable, so that a problem shows at start-up, not at upload."""
     folder = Path(text)
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -187,7 +230,15 @@ def _writable(name: str, text: str) -> Path:
 
 
 def begin_log(default: str = "CRITICAL", style: str = "%(name)s: %(message)s") -> None:
-    """Write the log to standard error, from the level that LOGLEVEL names. Raises BadSettingError."""
+    """Configure logging to standard error, at the level that ``LOGLEVEL`` names.
+
+    Args:
+        default: The level to use if ``LOGLEVEL`` is not set.
+        style: The format string for log records.
+
+    Raises:
+        BadSettingError: ``LOGLEVEL`` is not a valid level.
+    """
     level = os.environ.get("LOGLEVEL", default).upper()
     if level not in logging.getLevelNamesMapping():
         raise BadSettingError(f"LOGLEVEL: {level!r} is no level; for example LOGLEVEL=INFO")
@@ -195,9 +246,10 @@ def begin_log(default: str = "CRITICAL", style: str = "%(name)s: %(message)s") -
 
 
 def zk_auth(environ: Mapping[str, str]) -> str | None:
-    """``user:password`` by which our clients are known to ZooKeeper (``ZK_AUTH``), or None.
+    """Return the ``user:password`` from ``ZK_AUTH`` with which clients log in to ZooKeeper, or None.
 
-    Raises BadSettingError, which doesn't repeat it.
+    Raises:
+        BadSettingError: The value is malformed. The message does not repeat the value.
     """
     auth = environ.get("ZK_AUTH", "").strip()
     if auth and not _AUTH.fullmatch(auth):
@@ -207,7 +259,7 @@ def zk_auth(environ: Mapping[str, str]) -> str | None:
 
 
 def _checked_hosts(hosts: str) -> str:
-    """``hosts`` if every part is ``host:port`` with a port from 1 to 65535, else BadSettingError."""
+    """Return ``hosts`` without spaces. Raise BadSettingError unless each part is a valid ``host:port``."""
     servers = [part.strip() for part in hosts.split(",")]
     for server in servers:
         fits = _SERVER.fullmatch(server)
@@ -218,11 +270,11 @@ def _checked_hosts(hosts: str) -> str:
 
 
 def split(server: str) -> tuple[str, int]:
-    """Host and port of ``host:port``, as a socket takes them: an IPv6 address without brackets."""
+    """Split ``host:port`` into a socket address, removing the brackets of an IPv6 address."""
     host, _, port = server.rpartition(":")
     return host.strip("[]"), int(port)
 
 
 def joined(host: str, port: int) -> str:
-    """As URLs write it: an IPv6 address stands in brackets (RFC 3986, 3.2.2)."""
+    """Return ``host:port`` as in a URL, with an IPv6 address in brackets (RFC 3986, 3.2.2)."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

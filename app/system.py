@@ -1,6 +1,6 @@
-"""The few differences between Windows and the other systems, and the memory that a container has.
+"""This module handles the differences between Windows and other systems, and reads container memory limits.
 
-What a system lacks, its Python lacks: so that is asked, and not the system's name.
+Where possible, it tests whether Python has a feature instead of testing the system's name.
 """
 
 import os
@@ -14,37 +14,46 @@ from typing import NoReturn
 
 IS_POSIX = hasattr(os, "fork")
 IN_WSL = "on Windows, servers and workers run in WSL2 (`wsl --install` brings it)"
-# For a Python whose runs repeat: the order of a set of texts depends on a secret of the process, unless that
-# is given. And Windows reads and writes texts in an encoding of the country's, unless it is told.
+# The environment for reproducible runs. Without a fixed hash seed, the order of a set of strings differs
+# between processes. Without UTF-8 mode, Windows reads and writes text in a regional encoding.
 REPEATABLE = {"PYTHONHASHSEED": "0", "PYTHONUTF8": "1"}
 _PROCESS, _ROOT = Path("/proc/self/cgroup"), Path("/sys/fs/cgroup")
-_NO_LIMIT = 1 << 60  # version 1 says "no limit" with a number near 2**63
+_NO_LIMIT = 1 << 60  # cgroup v1 represents "no limit" as a number near 2**63
 
 
 def python_path(folder: Path) -> str:
-    """PYTHONPATH with this folder first."""
+    """Return the value of PYTHONPATH with ``folder`` prepended."""
     return os.pathsep.join(filter(None, (str(folder), os.environ.get("PYTHONPATH"))))
 
 
 def begin_again(*arguments: str, **environment: str) -> NoReturn:
-    """Go on as another Python, whose runs repeat; its exit status is ours."""
-    command = [sys.executable, *(f"-W{given}" for given in sys.warnoptions), *arguments]
-    surroundings = {**os.environ, **REPEATABLE, **environment}
+    """Restart Python with the environment for reproducible runs, and exit with its exit status.
+
+    Args:
+        *arguments: The command-line arguments of the new interpreter.
+        **environment: Additional environment variables.
+    """
+    command = [sys.executable, *(f"-W{option}" for option in sys.warnoptions), *arguments]
+    variables = {**os.environ, **REPEATABLE, **environment}
     if IS_POSIX:
-        os.execve(sys.executable, command, surroundings)
-    # There exec would return to the prompt at once. Ctrl-C reaches both; what it means, the other knows.
+        os.execve(sys.executable, command, variables)
+    # On Windows, exec would return to the prompt at once. Ctrl-C reaches both processes; the child handles
+    # it.
     signal.signal(signal.SIGINT, lambda *_: None)
-    sys.exit(subprocess.run(command, env=surroundings, check=False).returncode)
+    sys.exit(subprocess.run(command, env=variables, check=False).returncode)
 
 
 def no_verdict(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
-    """The ``sys.excepthook`` of demos: Python's own status for a fault, 1, would say "violated"."""
+    """Print an uncaught exception and exit with status 2. This is the demos' ``sys.excepthook``.
+
+    Python's own exit status for an exception is 1, which would mean "violated".
+    """
     sys.__excepthook__(kind, error, trace)
     os._exit(2)
 
 
 def forget_typed_ahead() -> None:
-    """What was typed on a terminal before a question is no answer to it; a pipe keeps what it holds."""
+    """Discard pending terminal input, so that it doesn't answer the next prompt. Piped input is kept."""
     if sys.platform == "win32":
         import msvcrt
 
@@ -57,29 +66,32 @@ def forget_typed_ahead() -> None:
 
 
 def open_files(wanted: int) -> int:
-    """How many files and sockets this process may have open: as many as are wanted, where it may say so."""
+    """Try to raise the limit on open files and sockets to ``wanted``, and return the resulting limit."""
     if not IS_POSIX:
-        return min(wanted, 512)  # Windows waits for so many sockets at once, and has no other limit
+        return min(wanted, 512)  # select() on Windows takes 512 sockets; there is no other limit
     import resource
 
-    now, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if now < wanted:  # macOS begins with 256
+    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if soft_limit < wanted:  # the default on macOS is 256
         with suppress(ValueError, OSError):
-            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, most))
+            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard_limit))
             return wanted
-    return now
+    return soft_limit
 
 
 def container_bytes(process: Path = _PROCESS, root: Path = _ROOT) -> int | None:
-    """How much memory this process' container has, as its control group says (versions 1 and 2).
+    """Return the memory limit in bytes of this process's container, from cgroup v1 or v2.
 
-    The lowest limit of this process' group and of those above it; None where there is none. ``process`` is
-    the file that names the groups, ``root`` where they are mounted; in a container often only its own is.
+    The result is the lowest limit of the process's group and its ancestors, or None if there is no limit.
+
+    Args:
+        process: The file that lists the process's groups.
+        root: The folder where the groups are mounted. A container often has only its own group there.
     """
     try:
         lines = process.read_text(encoding="utf-8").splitlines()
     except OSError:
-        return None  # no Linux
+        return None  # not Linux
     limits: list[int] = []
     for line in lines:
         _, controllers, path = line.split(":", 2)
@@ -89,7 +101,7 @@ def container_bytes(process: Path = _PROCESS, root: Path = _ROOT) -> int | None:
         group = Path(path.lstrip("/"))
         for folder in (group, *group.parents):
             with suppress(OSError):  # not mounted here
-                said = (top / folder / name).read_text(encoding="ascii").strip()
-                if said.isdecimal() and int(said) < _NO_LIMIT:
-                    limits.append(int(said))
+                text = (top / folder / name).read_text(encoding="ascii").strip()
+                if text.isdecimal() and int(text) < _NO_LIMIT:
+                    limits.append(int(text))
     return min(limits, default=None)

@@ -1,7 +1,7 @@
-"""One worker, from session to session. Every pod runs the same.
+"""This module contains the worker that every pod runs, across any number of ZooKeeper sessions.
 
-A worker whose connection is suspended stops acting as master; one whose session is lost comes back with a new
-one; one that is asked to end hands over first.
+A worker stops acting as master while its connection is suspended. If its session is lost, it starts a new
+one. When it is asked to stop, it first hands over its roles.
 """
 
 import logging
@@ -25,25 +25,44 @@ from app.zookeeper import client as zk
 
 log = logging.getLogger(__name__)
 
-# A server that lost its data leaves an old client in SUSPENDED permanently: after this a new one is made.
+# A server that lost its data leaves an old client SUSPENDED permanently, so it is replaced after this time.
 GIVE_UP_S = 30.0
-_LAST_ORDERS_S = 1.0  # an orderly end waits this long for uploads that are being received
-_NOT_NOW: tuple[type[Exception], ...] = (*zk.NO_REPLY, LessonError, OSError)  # what may pass by itself
+_LAST_ORDERS_S = 1.0  # a graceful shutdown waits this long for uploads in progress
+_NOT_NOW: tuple[type[Exception], ...] = (*zk.NO_REPLY, LessonError, OSError)  # transient errors
 
 
 class Worker:
-    """A worker from start to end. What it calls (``on_...``) must return quickly."""
+    """A worker process, which connects to ZooKeeper and runs one :class:`WorkerSession` after another.
+
+    All callbacks must return quickly.
+
+    Args:
+        settings: The settings that every process has.
+        worker_settings: The worker's own settings.
+        on_cluster: Called when a worker joins, leaves or changes its role.
+        on_job: Called when a job makes progress.
+        on_step: Called with the name of a transaction's step and the job's id.
+        computing: Runs the jobs' code. The default is a child process with the limits in ``worker_settings``.
+        connect: Returns a connected ZooKeeper client, or raises a LessonError. The default connects to
+            ``settings.zk_hosts``.
+
+    Attributes:
+        own: The parts of the worker that outlive a session.
+        life: The current session, or None between sessions.
+        uploads: The admission control for uploads.
+        stopping: Whether :meth:`stop` has been called.
+    """
 
     def __init__(
         self,
         settings: Settings,
         worker_settings: WorkerSettings,
         *,
-        on_cluster: Callable[[], None],  # a worker has come, gone, or taken a role
-        on_job: Callable[[Progress], None],  # it has made progress
-        on_step: Callable[[str, str], None],  # a transaction's step, and its job's id
-        computing: Computing | None = None,  # by default a process of its own, within ``worker_settings``
-        connect: Callable[[], Any] | None = None,  # by default to ``settings.zk_hosts``. Raises a LessonError
+        on_cluster: Callable[[], None],
+        on_job: Callable[[Progress], None],
+        on_step: Callable[[str, str], None],
+        computing: Computing | None = None,
+        connect: Callable[[], Any] | None = None,
     ) -> None:
         local, shared = worker_settings, Volume(worker_settings.shared_dir)
         self.own = Own(
@@ -61,7 +80,7 @@ class Worker:
         )
         self.stopping = False
         self._ending = event.Event()
-        self._connecting: Any = None  # the green thread that does, while it does
+        self._connecting: Any = None  # the green thread that is connecting, if any
         self.uploads = Admission(local.max_upload_bytes, self.own.disk.kept_bytes)
         self.life: WorkerSession | None = None
         self._connect = connect or partial(
@@ -69,7 +88,7 @@ class Worker:
         )
 
     def stop(self) -> None:
-        """End in an orderly way: :meth:`run` hands over and returns."""
+        """Request a graceful shutdown, after which :meth:`run` hands over its roles and returns."""
         if not self.stopping:
             self.stopping = True
             self._ending.send()
@@ -77,7 +96,7 @@ class Worker:
                 eventlet.kill(self._connecting, Unreachable("told to end before ZooKeeper answered"))
 
     def run(self) -> None:
-        """Live, until told to stop; then hand over and return."""
+        """Run sessions until :meth:`stop` is called, then hand over the worker's roles and return."""
         while not self.stopping:
             try:
                 client = self._connected()
@@ -85,57 +104,58 @@ class Worker:
                 log.warning("%s", error)
                 eventlet.sleep(zk.jittered(1.0))
                 continue
-            life = WorkerSession(self.own, client)
+            session = WorkerSession(self.own, client)
             try:
-                life.start()
-                self.life = life
-                self._watch_over(life)
+                session.start()
+                self.life = session
+                self._watch_over(session)
             except _NOT_NOW as error:
                 log.warning("%s: starting anew: %r", self.own.name, error)
                 eventlet.sleep(zk.jittered(1.0))
             finally:
                 self.life = None
-                life.stop()
+                session.stop()
                 zk.disconnect(client)
         self.own.computing.stop()
 
     def _connected(self) -> Any:
-        """A client. Raises a LessonError, at once when told to stop."""
+        """Return a connected client. Raises a LessonError, immediately if the worker is stopped meanwhile."""
         self._connecting = eventlet.getcurrent()
         try:
             return self._connect()
         finally:
             self._connecting = None
 
-    def _watch_over(self, life: WorkerSession) -> None:
-        while not self.stopping and (patience_s := GIVE_UP_S - life.silence.seconds) > 0:
-            self._ending.wait(timeout=patience_s)
-        last_orders = zk.Deadline(_LAST_ORDERS_S)
-        while self.stopping and self.uploads.under_way and not last_orders.passed:
+    def _watch_over(self, session: WorkerSession) -> None:
+        while not self.stopping and (timeout_s := GIVE_UP_S - session.silence.seconds) > 0:
+            self._ending.wait(timeout=timeout_s)
+        grace_period = zk.Deadline(_LAST_ORDERS_S)
+        while self.stopping and self.uploads.under_way and not grace_period.passed:
             eventlet.sleep(_LAST_ORDERS_S / 20)
 
     def _announce(self) -> None:
-        """What this worker says of itself has changed."""
-        if (life := self.life) is not None:
-            life.config.announce()
+        """Publish this worker's description again, because it has changed."""
+        if (session := self.life) is not None:
+            session.config.announce()
 
     @property
     def master(self) -> Master | None:
-        """The master that this worker is, while it is."""
-        life = self.life
-        return life.master if life and life.member.primary and not self.stopping else None
+        """The master role if this worker can act as master now, otherwise None."""
+        session = self.life
+        return session.master if session and session.member.primary and not self.stopping else None
 
     def keeps(self, master: Master) -> bool:
-        """Whether this master goes on, now or when its connection is back: no other has taken over."""
+        """Return whether this worker still holds ``master``, even if its connection is suspended."""
         return self.life is not None and self.life.master is master and not self.stopping
 
     @property
     def ready(self) -> bool:
-        """Whether its session is there, and it knows the configuration, or why it can't be known.
+        """Whether the worker is connected and has either read the configuration or rejected it.
 
-        One that comes while the configuration can't be read works by the first one: it has no last good one.
+        A worker that starts while the configuration is unreadable uses the initial configuration, because
+        it has no last valid one.
         """
-        life = self.life
-        if life is None or not life.client.connected:
+        session = self.life
+        if session is None or not session.client.connected:
             return False
-        return life.config.copy.value is not None or life.config.rejected is not None
+        return session.config.copy.value is not None or session.config.rejected is not None
