@@ -1,13 +1,32 @@
-"""One register whose values come again, or are compared: no read tells any more which write it read from.
+"""This module searches for a linearization of a register that has repeated values or compare-and-set.
 
-So an order must be searched for, as Wing & Gong do (J. Parallel Distrib. Comput. 1993). Two orders can go on
-alike if they end in one *configuration*, as Lowe calls it (Concurrency and Computation 2017): the value, and
-which of the operations under way are in the order. So one order of each is kept. It is made longer only when
-an operation ends that has no place yet, and
+In such a history a read does not identify the write that it observed, so the fast test in
+app.checker.linearizability does not apply. The checker has to search for an order of the operations, as
+Wing & Gong do (J. Parallel Distrib. Comput. 1993).
 
-- a read changes nothing, so it is put in as soon as it fits
-- what never ended may take effect at any time, or not at all. Of those that are alike the first to begin is
-  as good as any, and an order that needs fewer of them can go on in any way in which one with more can
+The search visits the invocations and completions in time order, and maintains the orders that explain the
+history so far. The future of an order depends only on its *configuration* (Lowe, Concurrency and
+Computation 2017): the register's value, and which of the operations in progress the order already
+contains. Orders with the same configuration are interchangeable, so the search keeps only one of them.
+
+Orders are extended lazily. When an operation completes, every order must contain it. An order that lacks
+it is extended with operations in progress, in every possible way, until the completed operation is
+included. Orders that cannot be extended in this way are dropped. If no order would remain, the operation
+is a *misfit* and the history is not linearizable.
+
+For example, write(1) and write(2) are in progress when a read of 1 completes. Two orders survive:
+[write(1), read] and [write(2), write(1), read]. If write(2) then completes, the first becomes [write(1),
+read, write(2)], so a later read may return either value.
+
+Three rules keep the number of orders small:
+
+- A read changes nothing, so it is added to an order as soon as the value matches.
+- An operation with an unknown outcome may take effect at any time after its invocation, or never. Unknown
+  operations with the same effect are interchangeable, so they are used in the order of their invocation
+  and only their number is tracked.
+- An order that has used fewer unknown operations of every effect can continue in every way that an order
+  with more can. It *dominates* the other order, which is dropped. One configuration has several orders
+  only if none of them dominates another.
 """
 
 # ruff: noqa: SLF001 (a search reads and sets the private state of its own forks)
@@ -25,31 +44,49 @@ from app.checker.models import fewest
 from app.checker.verdict import Verdict, violated
 from app.checker.wording import Wording
 
-Enough: TypeAlias = Callable[[int], bool]  # whether to give up after so many steps
-_Order: TypeAlias = "tuple[Operation, _Order] | None"  # its last operation, after the others
-# Of each configuration its orders: how often each uses what never ended, and the order itself.
+Enough: TypeAlias = Callable[[int], bool]  # receives the step count; True means give up
+_Order: TypeAlias = "tuple[Operation, _Order] | None"  # a linked list: (last operation, earlier ones)
+# Maps each configuration (value, done) to its orders, as pairs (spent, order). See Configurations.
 _Orders: TypeAlias = dict[tuple[Value, int], list[tuple[int, _Order]]]
-_Found: TypeAlias = tuple[Value, int, int, _Order]
+_Found: TypeAlias = tuple[Value, int, int, _Order]  # (value, done, spent, order)
 
-WIDER = (30, 300, math.inf)  # configurations, in one attempt after the other
-_TELLABLE = 20  # operations
+WIDER = (30, 300, math.inf)  # the limit on configurations in each successive attempt
+_TELLABLE = 20  # a verdict lists its witness only up to this many operations
 _CHECKPOINT_EVENTS = 256  # how often the search keeps its state, to resume there for an explanation
-_A_PART = 5_000  # steps, for each part of a history that is tried as evidence
+_A_PART = 5_000  # the step limit for each part of a history that is tried as a witness
 
 
 def enough_steps(steps: int) -> bool:
-    """After some seconds, whatever the machine."""
+    """Return whether to give up after ``steps`` steps. This default limit is reached in a few seconds.
+
+    It counts steps instead of time, so the verdict is the same on every machine.
+    """
     return steps > 300_000
 
 
 class Undecided(Exception):
-    """There was no answer when it was enough."""
+    """The search reached its limit before it had a result."""
 
 
 class Configurations:
-    """What the operations on one key can have led to: all, or so many configurations with an order each.
+    """A search for a linearization of the operations on one key. The module's docstring has the algorithm.
 
-    The latter finds an order soon, if there is one. That it finds none shows nothing unless it is `complete`.
+    Iterate over :meth:`misfits` once to run the search, then call :meth:`order` for the linearization.
+
+    The private methods describe a partial order by four values. ``value`` is the register's value after
+    the order. ``done`` is a bit mask of the operations in progress that the order contains. ``spent``
+    packs one counter for each effect of unknown operations, which says how many of them the order uses.
+    ``order`` is the list of operations.
+
+    Args:
+        operations: The operations on one key, in the order of their invocation.
+        enough: Receives the number of steps so far, and returns True to give up.
+        most: The maximum number of configurations to keep after a completion, with one order each. By
+            default there is no limit. A limited search usually finds an existing order much sooner.
+
+    Attributes:
+        complete: False if the limit ``most`` made the search drop a candidate. A misfit proves a violation
+            only if the search is complete.
     """
 
     def __init__(
@@ -57,36 +94,43 @@ class Configurations:
     ) -> None:
         self.complete = True
         self._most = most
-        self._operations = [one for one in operations if _counts(one)]
+        self._operations = [operation for operation in operations if _counts(operation)]
         self._enough = enough
         self._steps = 0
         self._orders: _Orders = {(None, 0): [(0, None)]}
-        self._changes: dict[int, Operation] = {}  # under way, by the bit that they have in a configuration
+        self._changes: dict[int, Operation] = {}  # writes and compare-and-sets in progress, by their bit
         self._reads: dict[int, Operation] = {}
-        # What never ended, by its effect, and the first of the bits that say how often an order uses it.
+        # Unknown operations grouped by effect, each group with the position of its counter in `spent`.
         self._endless: dict[tuple[str, Value, Value], tuple[int, list[Operation]]] = {}
-        self._width = len(self._operations).bit_length() + 1
+        self._width = len(self._operations).bit_length() + 1  # of a counter, with its guard bit
         self._guards = 0
-        self._written, self._compared = dict[Value, None](), set[Value]()  # by these
-        self._bits: dict[int, int] = {}  # of the operations under way, by their index
+        # The values that unknown operations write, and the values that they expect.
+        self._written, self._compared = dict[Value, None](), set[Value]()
+        self._bits: dict[int, int] = {}  # the bit of each operation in progress, by its index
         self._events: list[tuple[float, bool, int]] = []  # the time, whether it is an end, and the index
         self._checkpoints: list[Configurations] = []
 
     def order(self) -> list[Operation]:
-        """One that explains all that has ended, without the misfits."""
+        """Return an order that explains all operations that have completed so far, except the misfits."""
         (_, last), *_ = next(iter(self._orders.values()))
-        found = []
+        backwards = []
         while last:
-            one, last = last
-            found.append(one)
-        return found[::-1]
+            operation, last = last
+            backwards.append(operation)
+        return backwards[::-1]
 
     def misfits(self) -> Iterator[Operation]:
-        """As they end, those that have no place in any order; the others are ordered without them."""
-        for number, one in enumerate(self._operations):
-            self._events.append((one.invoked_ns, False, number))
-            if one.ended_ns < math.inf:
-                self._events.append((one.ended_ns, True, number))
+        """Run the search, and yield each operation that fits into no order, in the order of completion.
+
+        After a misfit the search continues as if that operation had not happened.
+
+        Raises:
+            Undecided: ``enough`` stopped the search.
+        """
+        for number, operation in enumerate(self._operations):
+            self._events.append((operation.invoked_ns, False, number))
+            if operation.ended_ns < math.inf:
+                self._events.append((operation.ended_ns, True, number))
         self._events.sort()
         for position, (_, ends, number) in enumerate(self._events):
             if position % _CHECKPOINT_EVENTS == 0:
@@ -143,7 +187,7 @@ class Configurations:
         return fork
 
     def _advance(self, operation: Operation, number: int, ends: bool) -> bool:
-        """Process the start or the end of an operation. Returns False if it ends without a place."""
+        """Process the invocation or completion of an operation. Return False if it is a misfit."""
         if ends:
             bit = self._bits.pop(number)
             has_place = self._end(bit)
@@ -151,38 +195,48 @@ class Configurations:
             return has_place
         if operation.ended_ns < math.inf:
             taken = sum(self._bits.values())
-            self._bits[number] = ~taken & taken + 1  # the lowest that is free
+            self._bits[number] = ~taken & taken + 1  # the lowest free bit
             self._begin(operation, self._bits[number])
         else:
             self._never_ends(operation)
         return True
 
-    def _begin(self, one: Operation, bit: int) -> None:
-        if _changes(one):
-            self._changes[bit] = one
+    def _begin(self, operation: Operation, bit: int) -> None:
+        """Register an invocation. A read joins at once every order whose value it matches."""
+        if _changes(operation):
+            self._changes[bit] = operation
             return
-        self._reads[bit] = one
+        self._reads[bit] = operation
         begun: _Orders = {}
         for (value, done), orders in self._orders.items():
             for spent, order in orders:
                 self._add(begun, *self._with_reads(value, done, spent, order))
         self._orders = begun
 
-    def _never_ends(self, one: Operation) -> None:
+    def _never_ends(self, operation: Operation) -> None:
+        """Make an operation with an unknown outcome available to all orders from now on."""
         first = len(self._endless) * self._width
-        self._endless.setdefault((one.op, one.expected, one.value), (first, []))[1].append(one)
+        self._endless.setdefault((operation.op, operation.expected, operation.value), (first, []))[1].append(
+            operation
+        )
         self._guards |= 1 << len(self._endless) * self._width - 1
-        self._written[one.value] = None
-        if one.op == "cas":
-            self._compared.add(one.expected)
+        self._written[operation.value] = None
+        if operation.op == "cas":
+            self._compared.add(operation.expected)
 
     def _end(self, bit: int) -> bool:
-        """Whether it has a place; if not, the orders stay as they are."""
+        """Extend the orders, breadth first, until they contain the completed operation that has this bit.
+
+        The bit is cleared in the surviving configurations, so that another operation can use it. If no
+        order can contain the operation, leave the orders unchanged and return False.
+        """
         ended: _Orders = {}
         tried: _Orders = {}
-        waiting = [(*found, *order) for found, orders in self._orders.items() for order in orders]
+        waiting = [
+            (*configuration, *order) for configuration, orders in self._orders.items() for order in orders
+        ]
         left = self._most
-        for value, done, spent, order in waiting:  # there come more
+        for value, done, spent, order in waiting:  # a queue: the loop appends to it
             if not left:
                 self.complete = False
                 break
@@ -197,19 +251,22 @@ class Configurations:
         return bool(ended)
 
     def _longer(self, value: Value, done: int, spent: int, order: _Order) -> Iterator[_Found]:
-        """With one more change, and the reads that then fit."""
+        """Yield each extension of an order by one write or compare-and-set, and the reads that then match.
+
+        An unknown operation is tried only if another operation is waiting for the value that it writes.
+        """
         awaited = set(self._compared)
-        for bit, one in self._changes.items():
+        for bit, operation in self._changes.items():
             if not done & bit:
-                if _fits(one, value):
-                    yield self._with_reads(one.value, done | bit, spent, (one, order))
-                if one.op == "cas":
-                    awaited.add(one.expected)
-        for bit, one in self._reads.items():
+                if _fits(operation, value):
+                    yield self._with_reads(operation.value, done | bit, spent, (operation, order))
+                if operation.op == "cas":
+                    awaited.add(operation.expected)
+        for bit, operation in self._reads.items():
             if not done & bit:
-                awaited |= self._written.keys() if one.op == "miss" else {one.value}
+                awaited |= self._written.keys() if operation.op == "miss" else {operation.value}
         for target in [target for target in self._written if target != value and target in awaited]:
-            # a compare-and-set that fits spares the write, which always does
+            # Prefer a compare-and-set. That saves the write, which applies to any value.
             for effect in (("cas", value, target), ("write", None, target)):
                 first, alike = self._endless.get(effect, (0, []))
                 used = spent >> first & (1 << self._width) - 1
@@ -218,18 +275,24 @@ class Configurations:
                     break
 
     def _with_reads(self, value: Value, done: int, spent: int, order: _Order) -> _Found:
-        for bit, one in self._reads.items():
-            if not done & bit and _fits(one, value):
-                done, order = done | bit, (one, order)
+        """Append every read in progress that matches the value and is not yet in the order."""
+        for bit, read in self._reads.items():
+            if not done & bit and _fits(read, value):
+                done, order = done | bit, (read, order)
         return value, done, spent, order
 
     def _add(self, orders: _Orders, value: Value, done: int, spent: int, order: _Order) -> bool:
-        """Unless there is one that needs no more; those that need more go."""
+        """Add an order unless it is dominated, and drop those it dominates. Return whether it was added.
+
+        One subtraction compares all counters. The top bit of each counter is a guard bit. In ``(a |
+        guards) - b``, a guard bit stays set exactly if that counter is at least as large in ``a`` as in
+        ``b``. A limited search keeps only the first order of each configuration.
+        """
         guards, others = self._guards, orders.setdefault((value, done), [])
         if not others:  # the usual case
             others.append((spent, order))
             return True
-        if any((spent | guards) - less & guards == guards for less, _ in others):
+        if any((spent | guards) - other_spent & guards == guards for other_spent, _ in others):
             return False
         if self._most < math.inf:
             self.complete = False
@@ -239,20 +302,23 @@ class Configurations:
         return True
 
 
-def _counts(one: Operation) -> bool:
-    return one.outcome == "ok" or (one.outcome == "unknown" and _changes(one))
+def _counts(operation: Operation) -> bool:
+    """Return whether the search must consider the operation: it succeeded, or may have changed the value."""
+    return operation.outcome == "ok" or (operation.outcome == "unknown" and _changes(operation))
 
 
-def _changes(one: Operation) -> bool:
-    """Whether it may leave another value than it found."""
-    return one.op == "write" or (one.op == "cas" and one.value != one.expected)
+def _changes(operation: Operation) -> bool:
+    """Return whether the operation can change the register's value."""
+    return operation.op == "write" or (operation.op == "cas" and operation.value != operation.expected)
 
 
-def _fits(one: Operation, value: Value) -> bool:
-    """Whether it can have taken effect when this was the value."""
-    if one.op == "miss":
-        return one.value != value
-    return one.op == "write" or value == (one.expected if one.op == "cas" else one.value)
+def _fits(operation: Operation, value: Value) -> bool:
+    """Return whether the operation can take effect while the register holds this value."""
+    if operation.op == "miss":
+        return operation.value != value
+    return operation.op == "write" or value == (
+        operation.expected if operation.op == "cas" else operation.value
+    )
 
 
 def _candidates(operations: Sequence[Operation], read: Operation) -> list[Value]:
@@ -266,7 +332,19 @@ def _candidates(operations: Sequence[Operation], read: Operation) -> list[Value]
 
 
 def not_ordered(operations: Sequence[Operation], say: Wording, enough: Enough) -> Verdict | None:
-    """Why the operations on one key, in the order of their invocation, have no order; None if they have."""
+    """Search for a linearization of one key, and explain the violation if there is none.
+
+    The search is repeated with each limit in ``WIDER``, until it finds an order or proves a violation.
+
+    Args:
+        operations: The operations on one key, in the order of their invocation.
+        say: Formats operations for the verdict's sentence.
+        enough: Decides when to give up the search.
+
+    Returns:
+        None if the operations are linearizable. Otherwise a "violated" verdict with a small witness, or an
+            "in doubt" verdict if the search gave up.
+    """
     for most in WIDER:
         search = Configurations(operations, enough, most)
         try:
@@ -275,85 +353,103 @@ def not_ordered(operations: Sequence[Operation], say: Wording, enough: Enough) -
             break
         if misfit is None:
             return None
-        if guilty := _Proof(operations, misfit, enough).fewest(certain=search.complete):
-            these = "this operation" if len(guilty) == 1 else f"these {len(guilty)} operations"
-            why = f"no order explains {these}, and nothing else can have written what they read"
-            told = f": {', '.join(map(say.lasted, guilty))}" if len(guilty) <= _TELLABLE else ""
+        if witness := _Proof(operations, misfit, enough).fewest(certain=search.complete):
+            subject = "this operation" if len(witness) == 1 else f"these {len(witness)} operations"
+            why = f"no order explains {subject}, and nothing else can have written what they read"
+            listing = f": {', '.join(map(say.lasted, witness))}" if len(witness) <= _TELLABLE else ""
             possible, exhaustive = search.possible_values(misfit)
             explanation = say.first_unexplained(misfit, possible, exhaustive=exhaustive)
-            return violated(f"{why}{told}. {explanation}", *guilty)
+            return violated(f"{why}{listing}. {explanation}", *witness)
     return Verdict(
         "in doubt", "in the time given no order was found that explains what was read, nor excluded"
     )
 
 
 class _Proof:
-    """The few operations that have no order, for whatever reason the others can be left out.
+    """Shrinks a history with a misfit to a witness: a few operations that have no linearization.
 
-    A read is asked of an order only if all that can have written its value is among them. What else wrote it
-    came later, or was overwritten by one of them before. So whoever orders the whole has ordered these.
+    Removing a write could create a violation that the full history does not have. A subset therefore
+    counts only if, for each of its reads, it contains every write that the read could have observed. Any
+    other write of that value began after the read, or was overwritten before the read by an operation of
+    the subset. A linearization of the full history would then also order the subset, so a subset without a
+    linearization proves the violation.
     """
 
     def __init__(self, operations: Sequence[Operation], misfit: Operation, enough: Enough) -> None:
         self._misfit, self._enough = misfit, enough
-        # As it was when that one ended: what was still under way may or may not have happened.
-        then = {
-            replace(one, outcome="unknown") if one.ended_ns > misfit.ended_ns else one: one
-            for one in operations
-            if not misfit.precedes(one)
+        # The history at the time when the misfit ended: operations in progress have an unknown outcome.
+        originals = {
+            replace(operation, outcome="unknown")
+            if operation.ended_ns > misfit.ended_ns
+            else operation: operation
+            for operation in operations
+            if not misfit.precedes(operation)
         }
-        self._past = {was: one for was, one in then.items() if _counts(was)}
+        self._past = {snapshot: operation for snapshot, operation in originals.items() if _counts(snapshot)}
         self._writers: dict[Value, list[Operation]] = {}
-        for one in filter(_changes, self._past):
-            self._writers.setdefault(one.value, []).append(one)
-        # Of these and all before them, when the last one ended.
+        for operation in filter(_changes, self._past):
+            self._writers.setdefault(operation.value, []).append(operation)
+        # For each value, the running maximum of its writers' end times.
         self._ends = {
-            value: list(accumulate((one.ended_ns for one in alike), max))
+            value: list(accumulate((operation.ended_ns for operation in alike), max))
             for value, alike in self._writers.items()
         }
 
     def fewest(self, *, certain: bool) -> Sequence[Operation]:
-        """Looked for among the last ones first; nothing, unless it is certain that there is no order."""
+        """Return a small witness, trying the most recent operations first.
+
+        Args:
+            certain: Whether the search that found the misfit was complete. If it was not, the result is
+                empty unless a subset proves the violation by itself.
+        """
         past = list(self._past)
-        few = past if certain else []
+        witness = past if certain else []
         size = 1
         while size < len(past):
             size *= 2
             last = [*past[-size:], self._misfit]
-            chosen = {id(one) for one in last} | {id(writer) for _, writer in self._missing(last)}
-            part = [one for one in past if id(one) in chosen]
+            chosen = {id(operation) for operation in last} | {id(writer) for _, writer in self._missing(last)}
+            part = [operation for operation in past if id(operation) in chosen]
             if self._guilty(part):
-                few = part
+                witness = part
                 break
-        while len(fewer := fewest(few, self._guilty)) < len(few):
-            few = list(fewer)
-        return [self._past[one] for one in few]
+        while len(smaller := fewest(witness, self._guilty)) < len(witness):
+            witness = list(smaller)
+        return [self._past[operation] for operation in witness]
 
     def _guilty(self, part: Sequence[Operation]) -> bool:
+        """Return whether this subset proves a violation within the step limit."""
         unsure = set()
         for read, _ in self._missing(part):
             if not _changes(read):
                 return False
             unsure.add(id(read))
-        # A write asks less of an order than a compare-and-set.
-        asked = [replace(one, op="write", expected=None) if id(one) in unsure else one for one in part]
+        # If a compare-and-set lacks a possible source, treat it as a write, which constrains the order less.
+        relaxed = [
+            replace(operation, op="write", expected=None) if id(operation) in unsure else operation
+            for operation in part
+        ]
         try:
-            return any(Configurations(asked, lambda steps: steps > _A_PART or self._enough(steps)).misfits())
+            return any(
+                Configurations(relaxed, lambda steps: steps > _A_PART or self._enough(steps)).misfits()
+            )
         except Undecided:
             return False
 
     def _missing(self, part: Sequence[Operation]) -> Iterator[tuple[Operation, Operation]]:
-        """Who found a value, and what can have written it and isn't there."""
-        there = {id(one) for one in part}
-        over = sorted((one.ended_ns, one.invoked_ns) for one in part if _changes(one))
-        newest = [-math.inf, *accumulate((began for _, began in over), max)]
+        """Yield the pairs (reader, writer) where the reader may have observed a writer outside ``part``."""
+        included = {id(operation) for operation in part}
+        intervals = sorted(
+            (operation.ended_ns, operation.invoked_ns) for operation in part if _changes(operation)
+        )
+        newest = [-math.inf, *accumulate((began for _, began in intervals), max)]
         for read in part:
-            overwritten = newest[bisect_left(over, (read.invoked_ns,))]
+            overwritten = newest[bisect_left(intervals, (read.invoked_ns,))]
             for value, writers in self._writers.items():
                 if read.op == "write" or not _fits(read, value):
                     continue
-                place = bisect_right(writers, read.ended_ns, key=lambda one: one.invoked_ns)
+                place = bisect_right(writers, read.ended_ns, key=lambda operation: operation.invoked_ns)
                 while place and self._ends[value][place - 1] >= overwritten:
                     place -= 1
-                    if writers[place].ended_ns >= overwritten and id(writers[place]) not in there:
+                    if writers[place].ended_ns >= overwritten and id(writers[place]) not in included:
                         yield read, writers[place]

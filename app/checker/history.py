@@ -1,13 +1,14 @@
-"""What was asked of a system and what it answered: the only thing that a checker ever sees.
+"""This module defines histories: the record of requests and responses that is the checker's only input.
 
-An operation is an interval, from its invocation to its answer (Herlihy & Wing, TOPLAS 1990, section 2):
-somewhere between the two it took effect, and no one outside can say where. It ends in one of three ways.
+An operation is an interval from its invocation to its response (Herlihy & Wing, TOPLAS 1990, section 2).
+If it takes effect, a client cannot tell at which instant. An operation has one of three outcomes:
 
-ok        it took effect
-refused   it provably did not
-unknown   no one can say, and it may still take effect, at any time from now on
+    ok        It took effect within the interval.
+    refused   It definitely did not take effect.
+    unknown   It may have taken effect, and it may still take effect at any later time.
 
-Written down, a history is one JSON object a line; what the nemesis did stands between the operations.
+In a file, a history has one JSON object on each line. The faults that the nemesis injected appear between
+the operations.
 """
 
 import json
@@ -28,23 +29,34 @@ INITIAL_WRITER = "(initial value)"  # the process of a write that stands for a r
 
 
 class HistoryError(ValueError):
-    """A history that can't be judged; the message says in one line what is wrong with it."""
+    """A history is invalid or cannot be checked. The message gives the reason in one line."""
 
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One read or write of one key. The value of a read is what it returned; null is "never written".
+    """One read, write or compare-and-set of one key.
 
-    A compare-and-set ("cas") writes its value if it finds the one that it expected. If it says that it found
-    another it is a "miss", whose value is what was not there.
+    Attributes:
+        process: The client's name. A process performs one operation at a time, so a client with concurrent
+            operations needs several names.
+        op: "read", "write", "cas" or "miss". A "cas" (compare-and-set) writes ``value`` if the register
+            holds ``expected``. A "miss" is a compare-and-set that reported finding another value.
+        key: The name of the register.
+        value: The value that was written or read. A read of None means "never written". For a "miss", it
+            is the value that the register did not hold.
+        invoked_ns: The time of the invocation.
+        returned_ns: The time of the response. If the outcome is unknown, it is the time when the client
+            gave up, or None if the run ended first. That time is only used for drawing, because the
+            operation may still take effect later.
+        outcome: "ok", "refused" or "unknown".
+        version: The version (counter, writer) that the system reported for the value, if any.
+        answered_by: The replicas that answered a read or acknowledged a write, if the client knows them.
+            They are only used for drawing.
+        expected: The value that a "cas" compares the register with.
 
-    A process does one thing at a time: what does two at once needs two names.
-
-    `returned_ns` of an unknown operation is when its caller gave up, or None if the run ended first. It is
-    kept for drawing the history and proves nothing: the operation may take effect later.
-
-    `answered_by`: whom a read has heard, or who has acknowledged a write, where the caller knows that. It is
-    drawn, and proves nothing either.
+    Raises:
+        HistoryError: The process has the nemesis' name, or ``returned_ns`` is missing for a known outcome,
+            or it is before ``invoked_ns``.
     """
 
     process: str
@@ -68,14 +80,18 @@ class Operation:
 
     @property
     def ended_ns(self) -> float:
-        """When its caller knew how it had ended: never, if the outcome is unknown."""
+        """The time when the client learned the outcome, or infinity if the outcome is unknown."""
         return math.inf if self.outcome == "unknown" or self.returned_ns is None else self.returned_ns
 
     def precedes(self, other: Self) -> bool:
-        """Whether it had ended when the other began. If neither precedes the other, they are concurrent."""
+        """Return whether this operation completed before ``other`` was invoked.
+
+        Two operations are concurrent if neither precedes the other.
+        """
         return self.ended_ns < other.invoked_ns
 
     def to_json(self) -> str:
+        """Return the operation as one line of a history file."""
         fields = {name: getattr(self, name) for name in self.__slots__}  # asdict would copy each deeply
         if not self.answered_by:
             del fields["answered_by"]
@@ -86,26 +102,38 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class FaultEvent:
-    """What the nemesis did, and to whom: `cut`, `heal`, `crash`, `restart`, ..."""
+    """An action of the nemesis, which injects a fault or ends one.
+
+    Attributes:
+        op: The action, such as "cut", "heal", "crash" or "restart".
+        value: The target of the action, such as the name of a replica.
+        at_ns: The time of the action.
+    """
 
     op: str
     value: object
     at_ns: int
 
     def to_json(self) -> str:
+        """Return the event as one line of a history file."""
         return json.dumps({"process": NEMESIS, **asdict(self)})
 
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """Operations in the order of their invocation, then of their end, and the faults that they met."""
+    """The operations and faults of one run. Use :meth:`of` to build one from unsorted entries.
+
+    Attributes:
+        operations: Sorted by the time of invocation, then by the time of completion.
+        faults: Sorted by time.
+    """
 
     operations: tuple[Operation, ...] = ()
     faults: tuple[FaultEvent, ...] = ()
 
     @classmethod
     def of(cls, entries: Iterable[Operation | FaultEvent]) -> Self:
-        """A history from entries in any order."""
+        """Return the history of these operations and faults, which may be in any order."""
         entries = list(entries)
         operations = [entry for entry in entries if isinstance(entry, Operation)]
         faults = [entry for entry in entries if isinstance(entry, FaultEvent)]
@@ -116,45 +144,53 @@ class History:
 
     @classmethod
     def merged(cls, histories: Iterable[Self]) -> Self:
-        """One history of several processes of a machine, which share its monotonic clock."""
+        """Merge the histories of processes that run on one machine and so share its monotonic clock."""
         return cls.of(entry for history in histories for entry in history.operations + history.faults)
 
     @property
     def start_ns(self) -> int:
-        """The first invocation, from which a reader of the verdict counts the seconds."""
+        """The time of the first invocation. Verdicts give times in seconds after it."""
         return min((operation.invoked_ns for operation in self.operations), default=0)
 
     def by_key(self) -> dict[str, list[Operation]]:
+        """Return the operations of each key, in the order of their invocation."""
         groups: dict[str, list[Operation]] = {}
         for operation in self.operations:
             groups.setdefault(operation.key, []).append(operation)
         return groups
 
     def lines(self) -> Iterator[str]:
-        """The history as it is written down, a JSON object a line, in the order of time."""
+        """Return the lines of the history's file: one JSON object for each entry, in time order."""
         moments = [(operation.invoked_ns, operation.to_json()) for operation in self.operations]
         moments += [(fault.at_ns, fault.to_json()) for fault in self.faults]
         return (line for _, line in sorted(moments, key=lambda moment: moment[0]))
 
 
 def answered_reads(operations: Iterable[Operation]) -> list[Operation]:
-    """The reads that returned something; the others saw nothing and count for nothing."""
+    """Return the reads that succeeded. The other reads observed nothing, so checks ignore them."""
     return [operation for operation in operations if operation.op == "read" and operation.outcome == "ok"]
 
 
 def writes(operations: Iterable[Operation], *outcomes: Outcome) -> list[Operation]:
-    """The writes that ended in one of these ways; all of them, if none is named."""
+    """Return the writes that have one of the given outcomes, or all writes if no outcome is given."""
     found = [operation for operation in operations if operation.op == "write"]
     return [write for write in found if write.outcome in outcomes] if outcomes else found
 
 
 def effective(operations: Iterable[Operation]) -> list[Operation]:
-    """What took effect, and the unknown writes, which may have."""
-    return [one for one in operations if one.outcome == "ok" or (one.op, one.outcome) == ("write", "unknown")]
+    """Return the operations that took effect, and the unknown writes, which may have taken effect."""
+    return [
+        operation
+        for operation in operations
+        if operation.outcome == "ok" or (operation.op, operation.outcome) == ("write", "unknown")
+    ]
 
 
 class Pending:
-    """An operation that has begun. It ends exactly once; a second ending raises."""
+    """An operation in progress, as returned by :meth:`Recorder.invoke`.
+
+    Call exactly one of :meth:`ok`, :meth:`refused` and :meth:`unknown`. A second call raises RuntimeError.
+    """
 
     def __init__(self, recorder: "Recorder", begun: Operation, answered_by: Collection[str]) -> None:
         self._recorder = recorder
@@ -162,17 +198,22 @@ class Pending:
         self._answered_by = answered_by
 
     def ok(self, value: Value = None, version: Version | None = None) -> None:
-        """It took effect. A read says what it returned; a write keeps the value that it began with."""
+        """Record that the operation took effect.
+
+        Args:
+            value: The value that a read returned. A write keeps the value of its invocation.
+            version: The version that the system reported, if any.
+        """
         value = value if self._begun.op == "read" else self._begun.value
         self._end(replace(self._begun, value=value, version=version), "ok")
 
     def refused(self, why: str = "") -> None:
-        """It provably did not happen."""
+        """Record that the operation definitely did not take effect, and count the reason ``why``."""
         self._recorder.refusals[why] += 1
         self._end(self._begun, "refused")
 
     def unknown(self) -> None:
-        """Its caller gave up, and it may or may not happen, now or later."""
+        """Record that the client gave up. The operation may take effect now, later or never."""
         self._end(self._begun, "unknown")
 
     def _end(self, operation: Operation, outcome: Outcome) -> None:
@@ -181,9 +222,12 @@ class Pending:
 
 
 class Recorder:
-    """Writes down what the clients of one process do, each line as soon as it is known.
+    """Records the operations of the clients in one OS process, and the injected faults.
 
-    The sink stays open when the recorder is closed: it belongs to its opener.
+    Args:
+        sink: An optional file that receives each entry as a JSON line as soon as the entry is complete.
+            Closing the recorder does not close the file.
+        clock: Returns the current time in nanoseconds.
     """
 
     def __init__(self, sink: TextIO | None = None, clock: Callable[[], int] = time.monotonic_ns) -> None:
@@ -191,14 +235,23 @@ class Recorder:
         self._sink = sink
         self._pending: dict[Pending, Operation] = {}
         self._entries: list[Operation | FaultEvent] = []
-        self.refusals: Counter[str] = Counter()  # by reason, where it was given
+        self.refusals: Counter[str] = Counter()  # the number of refused operations, by reason
 
     def invoke(
         self, process: str, op: Action, key: str, value: Value = None, answered_by: Collection[str] = ()
     ) -> Pending:
-        """Called just before a request is sent; the value is the one to write.
+        """Record the start of an operation. Call this just before sending the request.
 
-        ``answered_by`` may grow until the operation ends.
+        Args:
+            process: The client's name.
+            op: The kind of operation, such as "read" or "write".
+            key: The name of the register.
+            value: The value to write.
+            answered_by: The replicas that have answered. The caller may add to this collection until the
+                operation ends.
+
+        Returns:
+            The handle with which to record the outcome.
         """
         begun = Operation(process, op, key, value, self.clock(), None, "unknown")
         pending = Pending(self, begun, answered_by)
@@ -208,23 +261,29 @@ class Recorder:
     def observe(
         self, process: str, key: str, value: Value, version: Version | None = None, at_ns: int | None = None
     ) -> None:
-        """A read that took no time: what a replica holds at this moment, or held at ``at_ns``."""
+        """Record an instantaneous read: the value that a replica holds now, or held at ``at_ns``."""
         when = self.clock() if at_ns is None else at_ns
         self._write(Operation(process, "read", key, value, when, when, "ok", version))
 
     def fault(self, op: str, value: object = None) -> None:
+        """Record that the nemesis now applies the action ``op``, such as "cut", to the target ``value``."""
         self._write(FaultEvent(op, value, self.clock()))
 
     def history(self) -> History:
-        """Everything so far; what is still pending is unknown."""
+        """Return the history so far. Operations in progress have the outcome unknown."""
         return History.of([*self._entries, *self._pending.values()])
 
     def close(self) -> None:
-        """Write the operations that never ended as unknown."""
+        """Record all operations that are still in progress with the outcome unknown."""
         for pending, begun in list(self._pending.items()):
             self.finish(pending, begun)
 
     def finish(self, pending: Pending, operation: Operation) -> None:
+        """Replace a pending operation with its final record. :class:`Pending` calls this method.
+
+        Raises:
+            RuntimeError: The operation has already ended.
+        """
         if self._pending.pop(pending, None) is None:
             raise RuntimeError(f"the {operation.op} of {operation.process} has already ended")
         self._write(operation)

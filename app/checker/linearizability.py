@@ -1,29 +1,39 @@
-"""Linearizability of a register: every operation seems to happen at one moment between its two ends.
+"""This module checks whether a history of registers is linearizable.
 
-Defined by Herlihy & Wing (TOPLAS 1990). To decide it is NP-complete in general, but easy where every written
-value is unique, for then each read tells which write it read from (Gibbons & Korach, SIAM J. Comput. 1997:
-with a reads-from mapping). All operations on one value form its zone. What counts of a zone is which of them
-ended first and which began last; the initial value is a write that precedes everything:
+A history is linearizable if every operation appears to take effect at one instant between its invocation
+and its completion (Herlihy & Wing, TOPLAS 1990). Deciding this is NP-complete in general. It is easy if
+every written value is unique, because each read then identifies the write that it observed (Gibbons &
+Korach, SIAM J. Comput. 1997, the case with a reads-from mapping). This module implements that case, and
+passes all other histories to the search in app.checker.configurations.
+
+The write of a value and the reads of that value form the value's *zone*. The initial value counts as a
+write that precedes everything. Only two times matter for a zone: its *first end*, when the first of its
+operations completed, and its *last start*, when the last of its operations was invoked.
 
     write of 1   |------|
     write of 2              |------|
     read of 1                          |------|
                         ^              ^
-          first end of 1's zone        last beginning of 1's zone
+          first end of 1's zone        last start of 1's zone
 
-In an order that explains the history, the operations of a zone stand together. If one of zone A ended before
-one of zone B began, all of A stands before all of B. So the history is linearizable only if no two zones
-contradict each other:
+In a linearization the operations of a zone are adjacent, because an overwritten value never returns. If
+any operation of zone A completed before any operation of zone B was invoked, all of A must therefore come
+before all of B. Two zones *contradict* each other if each must come before the other:
 
-    A's first end comes before B's last beginning, and B's first end before A's last beginning.
+    A's first end is before B's last start, and B's first end is before A's last start.
 
-The paper calls a zone forward if its first end comes before its last beginning, else backward, and proves
-that this is enough: a history is linearizable if and only if no two forward zones overlap and no backward
-zone lies within a forward one. For either pair of kinds that is the line above; two backward zones never
-contradict each other.
+In the diagram, the write of 1 precedes the write of 2, which precedes the read of 1. The two zones
+contradict each other, and the read is stale.
 
-An unknown write never ended. If nobody read it, its zone has no first end and contradicts nothing, as if it
-had been left out; if somebody did, the first end of its zone is that of the first read.
+Gibbons & Korach prove that no other conflict between zones is possible. They call a zone *forward* if its
+first end is before its last start, and *backward* otherwise. If every read returns a value whose write
+began in time, the history is linearizable if and only if no two forward zones overlap and no backward zone
+lies within a forward zone. Both cases are the condition above. Two backward zones never contradict each
+other.
+
+A write with an unknown outcome never completes. If no client read its value, its zone has no first end and
+contradicts nothing, as if the write had not happened. Otherwise the zone's first end is the earliest
+completion of a read.
 """
 
 from bisect import bisect_right
@@ -38,29 +48,47 @@ from app.checker.wording import Wording, one_copy, quoted
 
 
 def check_registers(history: History, enough: Enough = enough_steps) -> Verdict:
-    """Whether every key is linearizable; then all are together (Herlihy & Wing, section 3.1, "Locality").
+    """Check whether every key of a history is linearizable.
 
-    ``enough`` says when to give up where an order must be searched for: see app.checker.configurations.
+    Each key is checked separately. That is sufficient because linearizability is a local property (Herlihy
+    & Wing, section 3.1).
+
+    Args:
+        history: The operations, on any number of keys.
+        enough: Decides when to give up on a key that needs a search (see app.checker.configurations).
+
+    Returns:
+        The worst verdict of any key. An empty history is "in doubt".
     """
     say = Wording(history.start_ns)
     groups = history.by_key()
     verdicts = [Verdict("held", one_copy(len(history.operations))) if groups else NOTHING]
     for key, operations in groups.items():
-        if found := not_linearizable(operations, say, enough):
-            sentence = found.sentence if len(groups) == 1 else f"{quoted(key)}: {found.sentence}"
-            verdicts.append(replace(found, sentence=sentence))
+        if problem := not_linearizable(operations, say, enough):
+            sentence = problem.sentence if len(groups) == 1 else f"{quoted(key)}: {problem.sentence}"
+            verdicts.append(replace(problem, sentence=sentence))
     return worst(verdicts)
 
 
 def check_register(operations: Iterable[Operation]) -> Verdict:
-    """Whether the operations on one key are linearizable."""
+    """Check whether the operations on one key are linearizable. They may be given in any order."""
     return check_registers(History.of(operations))
 
 
 def not_linearizable(
     operations: Sequence[Operation], say: Wording, enough: Enough = enough_steps
 ) -> Verdict | None:
-    """What is wrong with one key's operations, in the order of their invocation; None if nothing is."""
+    """Look for a violation of linearizability on one key.
+
+    Args:
+        operations: The operations on the key, in the order of their invocation.
+        say: Formats operations for the verdict's sentence.
+        enough: Decides when to give up if a search is needed.
+
+    Returns:
+        None if the operations are linearizable. Otherwise a "violated" verdict for the violation that is
+            easiest to follow among those found, or an "in doubt" verdict if the search gave up.
+    """
     if not operations:
         return None
     if not all_new(operations):
@@ -68,23 +96,37 @@ def not_linearizable(
     register = RegisterHistory.of(operations)
     if impossible := next(register.impossible_reads(say), None):
         return impossible
-    found = [_found(one, other) for one, other in _contradictions(zones_of(register))]
-    easiest = min(found, key=lambda one: (isinstance(one, ReadBothWays), one.effort()), default=None)
+    violations = [_found(zone, other) for zone, other in _contradictions(zones_of(register))]
+    easiest = min(
+        violations,
+        key=lambda violation: (isinstance(violation, ReadBothWays), violation.effort()),
+        default=None,
+    )
     return easiest.verdict(say) if easiest else None
 
 
 @dataclass(frozen=True, slots=True)
 class Zone:
-    """All operations on one value."""
+    """All operations on one value.
+
+    Attributes:
+        write: The write of the value.
+        reads: The reads that returned the value, in the order of their invocation.
+        first: The operation that completed first.
+        last: The operation that was invoked last.
+    """
 
     write: Operation
     reads: Sequence[Operation]
-    first: Operation  # to end
-    last: Operation  # to begin
+    first: Operation
+    last: Operation
 
 
 def zones_of(register: RegisterHistory) -> list[Zone]:
-    """Of every value that may have been there. Each value that was read must have been written."""
+    """Return the zone of every value whose write was not refused, including the initial value.
+
+    Every value that was read must have been written.
+    """
     readers: dict[Value, list[Operation]] = {value: [] for value in register.sources}
     for read in register.reads:
         readers[read.value].append(read)
@@ -98,10 +140,11 @@ def zones_of(register: RegisterHistory) -> list[Zone]:
 
 
 def _contradictions(zones: Iterable[Zone]) -> Iterator[tuple[Zone, Zone]]:
-    """Pairs of zones that contradict each other: one at least, if there are any.
+    """Yield pairs of zones that contradict each other: at least one pair, if any exists.
 
-    In the order of their first ends, only the one that reaches furthest need be compared with the next: if
-    two of them reached beyond its first end they would overlap there, and have been found already.
+    The zones are visited in the order of their first ends. Each is compared only with the earlier zone
+    that has the latest last start. If two earlier zones both reached beyond the current zone's first end,
+    they would overlap there, and a contradiction would already have been found.
     """
     furthest, *others = sorted(zones, key=lambda zone: zone.first.ended_ns)
     for zone in others:
@@ -112,44 +155,61 @@ def _contradictions(zones: Iterable[Zone]) -> Iterator[tuple[Zone, Zone]]:
 
 @dataclass(frozen=True, slots=True)
 class ReadBothWays:
-    """Reads of two values of which either may be the newer one: written at once, or one without an answer."""
+    """A violation in which reads observed two values, A and B, in both orders.
 
-    seen: Operation  # of the one value: ended
-    first: Operation  # before this read the other,
-    also_seen: Operation  # and this, of the other, maybe that same read, ended
-    second: Operation  # before the one was read
+    The times do not show which value is newer, because the writes were concurrent or one has an unknown
+    outcome. In either case one of the two reads is stale.
+
+    Attributes:
+        seen: An operation on A that completed before ``first`` was invoked.
+        first: A read of B.
+        also_seen: An operation on B that completed before ``second`` was invoked. It may be ``first``.
+        second: A read of A.
+    """
+
+    seen: Operation
+    first: Operation
+    also_seen: Operation
+    second: Operation
 
     @property
     def witness(self) -> tuple[Operation, ...]:
+        """The operations that prove the violation, in the order of their invocation."""
         operations = {self.seen, self.first, self.also_seen, self.second}
         return tuple(sorted(operations, key=lambda operation: operation.invoked_ns))
 
     def effort(self) -> tuple[bool, int, int]:
-        """As a stale read's, which is easier to follow than this."""
+        """Return a sort key that is lower for violations that are easier to follow, as in StaleRead."""
         return self.seen.op == "read", len(self.witness), self.second.invoked_ns
 
     def verdict(self, say: Wording) -> Verdict:
+        """Return the verdict that describes this violation."""
         again = f"then {say.began(self.second)}"
         if self.also_seen is not self.first:
             again = f"{say.began(self.second)} although {say.had_ended(self.also_seen)}"
-        told = f"{say.began(self.first)} although {say.had_ended(self.seen)}, and {again}"
-        return violated(f"{told} (whichever of the two is newer, one of the reads is wrong)", *self.witness)
+        sentence = f"{say.began(self.first)} although {say.had_ended(self.seen)}, and {again}"
+        return violated(
+            f"{sentence} (whichever of the two is newer, one of the reads is wrong)", *self.witness
+        )
 
 
-def _found(one: Zone, other: Zone) -> StaleRead | ReadBothWays:
-    """What is wrong with two zones that contradict each other."""
-    for old, new in ((one, other), (other, one)):
+def _found(zone: Zone, other: Zone) -> StaleRead | ReadBothWays:
+    """Return the violation that two contradicting zones show: a stale read if one value is provably older."""
+    for old, new in ((zone, other), (other, zone)):
         if old.first.precedes(new.write):
             older = old.write if old.write.precedes(new.write) else old.first
             return StaleRead(older, new.write, *_read_after(new, old))
     (seen, first), (also_seen, second) = sorted(
-        (_read_after(one, other), _read_after(other, one)), key=lambda pair: pair[1].invoked_ns
+        (_read_after(zone, other), _read_after(other, zone)), key=lambda pair: pair[1].invoked_ns
     )
     return ReadBothWays(seen, first, first if first.precedes(second) else also_seen, second)
 
 
 def _read_after(seen: Zone, read: Zone) -> tuple[Operation, Operation]:
-    """An operation on the one value that had ended, its write if that serves, when the other was read."""
+    """Return a completed operation of the zone ``seen``, and the first read of the zone ``read`` after it.
+
+    The write of ``seen`` is preferred as evidence if it completed early enough.
+    """
     evidence = seen.write if seen.write.precedes(read.last) else seen.first
     first = bisect_right(read.reads, evidence.ended_ns, key=lambda read: read.invoked_ns)
     return evidence, read.reads[first]

@@ -1,25 +1,30 @@
-"""Is there an order that explains what was read? The question behind every model, asked of numbered events.
+"""This module decides whether some order of the operations explains the values that were read.
 
-An order puts the writes one after the other (their *arbitration*) and each read somewhere among them: the
-writes before it are those that the read *sees*. It must return the last of these that concerns its key. A
-model (app.checker.models) says what must come before what, and whose reads the order has to explain. From
-that more follows. For a read r of the write s, and another write w of the same key:
+Every consistency model in app.checker.models reduces to this question. An order puts the writes in a
+sequence (their *arbitration*) and places each read among them. A read *sees* the writes before it, and it
+is *explained* if it returned the last of these writes to its key. A model supplies constraints of the form
+"a comes before b", and says whose reads the order must explain.
 
-- if w comes before r, it comes before s, or r would have returned it (`w -> s`)
-- if w comes after s, it comes after r, for the same reason (`r -> w`)
+Further constraints follow from those. Let r be a read that returned the value of the write s, and let w be
+another write to the same key:
 
-`closure` follows this until nothing new turns up (Gibbons & Korach, SIAM J. Comput. 1997; Zennou et al.,
-"Gradual consistency checking", CAV 2019). If some event would have to come before itself, there is no order.
-If none would, there is one whenever
+1. If w comes before r, then w comes before s. Otherwise r would have returned the value of w.
+2. If w comes after s, then w comes after r, for the same reason.
 
-there is one key              all events on one value can stand together, and the values one after the other
-the reads are one process's   which has them in its order: put before each read what has to be there, and no
-                              more, in an order that agrees with the closure (Bouajjani et al., POPL 2017)
-each key's writes are ordered by what must come before what: then so is every read between two of them
+`NumberedEvents.closure` applies both rules until they add nothing (Gibbons & Korach, SIAM J. Comput. 1997;
+Zennou et al., "Gradual consistency checking", CAV 2019). If the constraints contain a cycle, no order
+exists. If they contain none, an order is certain to exist in three cases:
 
-and else it must be searched for (`Search`), which is NP-complete (Gibbons & Korach). `closure` takes some
-passes of O(e n / 64) steps for n events and e pairs of them: of 6,000 operations a model takes a second. The
-second rule refutes no more than the first but where several processes read several keys.
+- There is only one key. The events on each value can be adjacent, with one value after another.
+- The reads belong to one process, which orders them. Place before each read only the events that must
+  precede it, in an order that agrees with the closure (Bouajjani et al., POPL 2017).
+- The constraints order all writes of each key. Each read is then constrained to lie between two of them.
+
+In all other cases `Search` has to look for an order, which is NP-complete (Gibbons & Korach).
+
+The closure takes a few passes of O(e n / 64) steps for n events and e constraints. Checking one model on
+6,000 operations takes about a second. Rule 2 finds violations that rule 1 misses only if several processes
+read several keys.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -32,23 +37,34 @@ from app.checker.history import Operation, Value, answered_reads, effective, wri
 
 @dataclass(frozen=True, slots=True)
 class NumberedEvents:
-    """Operations that happened, numbered. A set of events is an int with a bit for each.
+    """The operations that may have taken effect, numbered so that a set of them is an int with one bit each.
 
-    A read whose write isn't among the operations still has one: an event that nobody recorded, and that no
-    process did. So a part of a history can be judged, and the initial values are writes like any others.
+    If a read's write is not among the operations, a synthetic write is added that belongs to no session.
+    This lets the checker work on part of a history, and treat initial values as ordinary writes.
+
+    Attributes:
+        events: The synthetic writes, followed by the operations. An event's number is its index.
+        sessions: For each process, the numbers of its events in program order.
+        places: The number of the write of each (key, value).
+        source: For each event, the number of the write of its value. A write is its own source.
+        rivals: For each event, the set of all writes to its key.
+        readers: For each event, the set of reads that returned the value it wrote.
     """
 
     events: tuple[Operation, ...]
-    sessions: tuple[tuple[int, ...], ...]  # what each process did, one thing after the other
-    places: Mapping[tuple[str, Value], int]  # the write of each value of a key
-    source: tuple[int, ...]  # of each event: the write of its value, of a write itself
-    rivals: tuple[int, ...]  # of each event: all writes of its key
-    readers: tuple[int, ...]  # of each event: all reads of what it wrote
+    sessions: tuple[tuple[int, ...], ...]
+    places: Mapping[tuple[str, Value], int]
+    source: tuple[int, ...]
+    rivals: tuple[int, ...]
+    readers: tuple[int, ...]
 
     @classmethod
     def of(cls, operations: Sequence[Operation]) -> Self:
-        """Of operations in the order of their invocation, without those that didn't happen."""
-        happened = effective(operations)  # an unknown write that nobody read can always come last
+        """Number the operations, which must be in the order of their invocation.
+
+        Refused operations and reads without a result are left out.
+        """
+        happened = effective(operations)  # an unknown write that is never read can always come last
         events = [*_unrecorded(happened), *happened]
         sessions: dict[str, list[int]] = {}
         for number, event in enumerate(happened, len(events) - len(happened)):
@@ -75,21 +91,30 @@ class NumberedEvents:
         return self.events[number]
 
     def reads_of(self, process: str | None = None) -> int:
-        """The reads of a process, or of all."""
+        """Return the set of reads by one process, or by all processes if ``process`` is None."""
         reads = ((number, event) for number, event in enumerate(self.events) if event.op == "read")
         return sum(1 << number for number, read in reads if process in (None, read.process))
 
     def given(self) -> Iterator[tuple[int, int]]:
-        """What comes before what in any order: a write before its reads, the initial value before all."""
+        """Yield the constraints (earlier, later) that hold in every model.
+
+        A write comes before its reads, and a key's initial value comes before the other writes to the key.
+        """
         for number, event in enumerate(self.events):
             first = self.source[number] if event.op == "read" else self.places[event.key, None]
             if first != number:
                 yield first, number
 
     def closure(self, pairs: Iterable[tuple[int, int]], explained: int) -> list[int] | None:
-        """For each event all that must come before it, if these pairs do, and these reads are explained.
+        """Derive all constraints that follow by transitivity and by the two rules in the module's docstring.
 
-        None if an event would have to come before itself.
+        Args:
+            pairs: The initial constraints, as event numbers (earlier, later).
+            explained: The set of reads that the order must explain.
+
+        Returns:
+            For each event, the set of events that must come before it. None if the constraints contain a
+                cycle.
         """
         before: list[list[int]] = [[] for _ in self.events]
         for earlier, later in pairs:
@@ -109,9 +134,9 @@ class NumberedEvents:
                 return past
 
     def _follow(self, event: int, past: Sequence[int], explained: int, before: Sequence[list[int]]) -> None:
-        """What follows from what must come before this event is added to `before`.
+        """Apply rule 1 to a read or rule 2 to a write, and add the new constraints to ``before``.
 
-        Only the latest writes need be looked at: what follows from the others follows from these.
+        Only the latest preceding writes are examined. The constraints for the others follow by transitivity.
         """
         source = self.source[event]
         if explained >> event & 1:
@@ -123,7 +148,7 @@ class NumberedEvents:
 
 
 def _members(events: int) -> Iterator[int]:
-    """The numbers of the events of a set, the last first."""
+    """Yield the event numbers in a set, highest first."""
     while events:
         last = events.bit_length() - 1
         yield last
@@ -131,7 +156,7 @@ def _members(events: int) -> Iterator[int]:
 
 
 def _latest(events: int, past: Sequence[int]) -> Iterator[int]:
-    """Some events of a set such that all others come before them."""
+    """Yield members of a set such that every other member must come before one of them."""
     while events:
         last = events.bit_length() - 1
         yield last
@@ -139,7 +164,7 @@ def _latest(events: int, past: Sequence[int]) -> Iterator[int]:
 
 
 def _unrecorded(operations: Sequence[Operation]) -> Iterator[Operation]:
-    """The writes of the initial values, and of what was read but is not among the operations."""
+    """Yield synthetic writes for the initial values, and for values that are read but never written."""
     written = {(write.key, write.value) for write in writes(operations)}
     initial = [(operation.key, None) for operation in operations]
     read = [(read.key, read.value) for read in answered_reads(operations)]
@@ -148,16 +173,22 @@ def _unrecorded(operations: Sequence[Operation]) -> Iterator[Operation]:
             yield Operation("nobody", "write", key, value, 0, 0, "ok")
 
 
-# The events in an order, and of each key the last write: all orders that came here can go on alike.
+# The set of events placed so far, and the last write of each key. Orders with the same state are
+# interchangeable.
 _State: TypeAlias = tuple[int, tuple[int, ...]]
 
 
 class Search:
-    """Looks for an order, depth first, what began first first: real systems seldom stray far from that.
+    """A depth-first search for one order that explains all reads.
 
-    A write may come next if nothing that must come before it is missing, and if nobody still has to read
-    what it replaces. So what a read must return is there as long as it waits, and since a read changes
-    nothing, it is put in as soon as nothing is missing before it.
+    The search tries writes in the order of their invocation, because real systems seldom stray far from
+    it. A write may come next if all its predecessors are placed and no unplaced read needs the value that
+    it overwrites. A value therefore stays in place until all its reads are placed. Reads need no
+    backtracking: a read changes nothing, so it is placed as soon as its predecessors are.
+
+    Args:
+        events: The events to order.
+        past: For each event, the set of its predecessors, from :meth:`NumberedEvents.closure`.
     """
 
     def __init__(self, events: NumberedEvents, past: Sequence[int]) -> None:
@@ -169,7 +200,11 @@ class Search:
         self._start: _State = (0, (-1,) * len(keys))
 
     def decide(self, budget: int) -> Literal["held", "violated", "undecided"]:
-        """In at most this many steps, each of which puts a write and the reads after it into the order."""
+        """Return "held" if an order exists, "violated" if none does, or "undecided" if the budget runs out.
+
+        Args:
+            budget: The maximum number of steps. A step places one write and the reads that can follow it.
+        """
         everything = (1 << len(self._past)) - 1
         waiting, visited = [self._start], {self._start}
         for _ in range(budget):
@@ -194,6 +229,7 @@ class Search:
                 yield event
 
     def _with(self, state: _State, write: int) -> _State:
+        """Return the state after placing a write and all reads that can then follow."""
         current = list(state[1])
         current[self._key[write]] = write
         done = state[0] | 1 << write
@@ -203,7 +239,7 @@ class Search:
         return done, tuple(current)
 
     def _heads(self, done: int) -> Iterator[int]:
-        """Of each lane the first event that is left, if nothing that must come before it is missing."""
+        """Yield the first unplaced event of each lane, if all its predecessors are placed."""
         for lane in self._lanes:
             left = lane & ~done
             head = (left & -left).bit_length() - 1
@@ -212,10 +248,13 @@ class Search:
 
 
 def _lanes(events: NumberedEvents) -> Iterator[int]:
-    """Sets of events of which each comes after those with a smaller number: a process's, or a single one."""
-    alone = (1 << len(events.events)) - 1
+    """Partition the events into lanes: sets whose events must be placed in the order of their numbers.
+
+    The successful operations of a process form one lane. Every other event has a lane of its own.
+    """
+    remaining = (1 << len(events.events)) - 1
     for session in events.sessions:
         lane = sum(1 << number for number in session if events.events[number].outcome == "ok")
-        alone &= ~lane
+        remaining &= ~lane
         yield lane
-    yield from (1 << number for number in _members(alone))
+    yield from (1 << number for number in _members(remaining))

@@ -1,7 +1,7 @@
-"""What a checker says: held, violated or in doubt, with a sentence and the operations that show it.
+"""This module defines the result of a check: held, violated or in doubt, with a reason and a witness.
 
-The sentences stand with what is judged: a register's in ``linearizability``, those of sessions in
-``guarantees``.
+Each check composes its own sentences. For example, those about registers are in ``linearizability``, and
+those about session guarantees are in ``guarantees``.
 """
 
 from collections.abc import Iterable, Sequence
@@ -13,7 +13,14 @@ from app.checker.history import Operation
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """The outcome, one sentence for it, and for a violation the few operations that prove it."""
+    """The result of a check.
+
+    Attributes:
+        outcome: "held" if no violation was found, "violated" if one was, or "in doubt" if the history is
+            inconclusive.
+        sentence: The explanation for the user.
+        witness: For a violation, a few operations that prove it.
+    """
 
     outcome: Literal["held", "violated", "in doubt"]
     sentence: str
@@ -24,7 +31,7 @@ NOTHING = Verdict("in doubt", "nothing was recorded")
 
 
 def violated(sentence: str, *witness: Operation) -> Verdict:
-    """A violation never comes without the operations that prove it."""
+    """Return a "violated" verdict. Always pass the operations that prove the violation as ``witness``."""
     return Verdict("violated", sentence, witness)
 
 
@@ -32,14 +39,20 @@ _FROM_BEST_TO_WORST = ("held", "in doubt", "violated")
 
 
 def worst(verdicts: Iterable[Verdict]) -> Verdict:
-    """The worst of them; among equals, the first."""
+    """Return the first of the worst verdicts. "violated" is worse than "in doubt", and "held" is best."""
     return max(verdicts, key=lambda verdict: _FROM_BEST_TO_WORST.index(verdict.outcome))
 
 
 def substance(operations: Sequence[Operation], verdict: Verdict, least: float = 0.6) -> Verdict:
-    """The verdict, or "in doubt" where it held only because little happened: a refusal breaks no promise.
+    """Downgrade "held" to "in doubt" if too few operations succeeded.
 
-    A violation stays one: it needs no more than its witness.
+    A system that refuses every request violates nothing, so such a run is no evidence that it is correct.
+    Other verdicts are returned unchanged, because a violation needs only its witness.
+
+    Args:
+        operations: The operations that were checked.
+        verdict: The result of the check.
+        least: The fraction of the operations that must have succeeded.
     """
     done = sum(operation.outcome == "ok" for operation in operations)
     if verdict.outcome != "held" or (operations and done >= least * len(operations)):
