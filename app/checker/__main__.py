@@ -1,4 +1,9 @@
-"""python -m app.checker HISTORY.jsonl: which models the registers of a history kept, whoever wrote it."""
+"""This command reports which consistency models a history of registers satisfies.
+
+    python -m app.checker HISTORY.jsonl
+
+The history may come from this project or from another tool, such as Jepsen.
+"""
 
 import sys
 import time
@@ -18,8 +23,8 @@ from app.checker.guarantees import GUARANTEES, judged
 from app.checker.history import History, HistoryError
 from app.checker.recording import Recording
 
-PROGRAM = globals().get("PROGRAM", "python -m app.checker")  # or as the laboratory was told to run it
-# As a demo ends.
+PROGRAM = globals().get("PROGRAM", "python -m app.checker")  # the lab passes its own command name
+# The same exit statuses as the demos use.
 _STATUS = {"held": 0, "violated": 1, "in doubt": 4}
 _INTERRUPTED = 130
 _A_DAY_S = 86_400
@@ -27,7 +32,7 @@ _MAX_LISTED_LINES = 20
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """The verdict: is every key linearizable? Then a line for each model. Returns a demo's status."""
+    """Print whether every key is linearizable and a line for each model. Return the exit status."""
     return check_file(argv)[0]
 
 
@@ -54,21 +59,21 @@ def check_file(argv: Sequence[str] | None = None) -> tuple[int, Assessment | Non
         metavar="S",
         help="time limit in seconds for linearizability, and again for the other models (default: 10)",
     )
-    given = parser.parse_args(argv)
-    if not 0 <= given.limit_s <= _A_DAY_S:
+    args = parser.parse_args(argv)
+    if not 0 <= args.limit_s <= _A_DAY_S:
         parser.error(f"--limit-s takes seconds, from 0 to {_A_DAY_S}")
     try:
         try:
-            recording = load_recording(given.history)
-            deadline = time.monotonic() + given.limit_s
+            recording = load_recording(args.history)
+            deadline = time.monotonic() + args.limit_s
             assessment = assess(
-                recording, given.initial_value, given.nil_reads, lambda _: time.monotonic() > deadline
+                recording, args.initial_value, args.nil_reads, lambda _: time.monotonic() > deadline
             )
         except (HistoryError, OSError) as error:
             why = error.strerror if isinstance(error, OSError) else error
-            say(f"checker: {given.history}: {why}", sys.stderr)
+            say(f"checker: {args.history}: {why}", sys.stderr)
             return USAGE, None
-        _report(recording, assessment, given.limit_s)
+        _report(recording, assessment, args.limit_s)
     except KeyboardInterrupt:
         return _INTERRUPTED, None
     return _STATUS[assessment.verdict.outcome], assessment

@@ -1,8 +1,11 @@
-"""All or none: a transaction took effect at each of its participants or at none, as its user was told.
+"""This module checks atomicity: a transaction takes effect at all of its participants or at none.
 
-What two-phase commit is for (Gray, "Notes on Data Base Operating Systems", 1978). A key is a transaction, and
-its write is the user's request. Each participant is a process whose reads tell what it has of it: the value,
-or null. The last one counts, so let all read at the end; who can't tell yet gets no answer.
+Two-phase commit provides this guarantee (Gray, "Notes on Data Base Operating Systems", 1978).
+
+In the history, each key is a transaction, and the write to that key is the client's request. Each
+participant is a process. Its reads return the transaction's value if it has applied the transaction, and
+null otherwise. Only a participant's last read counts, so every participant should read at the end of the
+run. If a participant does not know the outcome yet, record its read as unanswered.
 """
 
 from collections.abc import Iterator, Sequence
@@ -13,30 +16,39 @@ from app.checker.wording import Wording, counted, quoted
 
 
 def judge_all_or_none(history: History) -> Verdict:
-    """Transactions: each is whole or not there at all, and both answers to its user are true."""
+    """Check that every transaction is atomic, and that "committed" and "aborted" responses were true.
+
+    The verdict is "in doubt" if a transaction was never read, or a participant does not know its outcome.
+    """
     groups, say = history.by_key(), Wording(history.start_ns)
     requests = writes(history.operations)
     size = f"{counted(len(requests), 'transaction')}, {len(writes(requests, 'ok'))} committed"
     held = Verdict("held", f"each transaction is at all of its participants or at none ({size})")
-    found = [complaint for group in groups.values() for complaint in _complaints(group, say)]
-    return worst([held, *found]) if groups else NOTHING
+    complaints = [complaint for group in groups.values() for complaint in _complaints(group, say)]
+    return worst([held, *complaints]) if groups else NOTHING
 
 
 def _complaints(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
-    """What is wrong with one transaction."""
+    """Yield the "violated" and "in doubt" verdicts for one transaction."""
     key = quoted(operations[0].key)
-    ends = list({read.process: read for read in operations if read.op == "read"}.values())
-    having = [end for end in ends if end.outcome == "ok" and end.value is not None]
-    lacking = [end for end in ends if end.outcome == "ok" and end.value is None]
+    last_reads = list({read.process: read for read in operations if read.op == "read"}.values())
+    having = [
+        last_read for last_read in last_reads if last_read.outcome == "ok" and last_read.value is not None
+    ]
+    lacking = [last_read for last_read in last_reads if last_read.outcome == "ok" and last_read.value is None]
     if having and lacking:
         halves = f"{having[0].process} has {key}, and {lacking[0].process} has nothing of it"
         yield violated(f"{halves}: all or none was promised", having[0], lacking[0])
     for write in writes(operations, "ok", "refused"):
-        told, untrue = ("committed", lacking) if write.outcome == "ok" else ("aborted", having)
-        for end in filter(write.precedes, untrue):
-            has = "has it" if end.value is not None else "has nothing of it"
-            yield violated(f"{say.was_told(write)} that {key} is {told}, yet {end.process} {has}", write, end)
-    if waiting := next((end for end in ends if end.outcome != "ok"), None):
+        response, contradicting = ("committed", lacking) if write.outcome == "ok" else ("aborted", having)
+        for last_read in filter(write.precedes, contradicting):
+            has = "has it" if last_read.value is not None else "has nothing of it"
+            yield violated(
+                f"{say.was_told(write)} that {key} is {response}, yet {last_read.process} {has}",
+                write,
+                last_read,
+            )
+    if waiting := next((last_read for last_read in last_reads if last_read.outcome != "ok"), None):
         yield Verdict("in doubt", f"{waiting.process} can't tell yet what became of {key}")
-    elif not ends:
+    elif not last_reads:
         yield Verdict("in doubt", f"nobody looked what became of {key}")

@@ -1,4 +1,4 @@
-"""What the checker's commands share: a history file, however it was saved, and answers of one line."""
+"""This module has what the checker's commands share: arguments, reading a history file, and output."""
 
 import argparse
 import json
@@ -28,9 +28,10 @@ _Answer = TypeVar("_Answer")
 
 
 class Parser(argparse.ArgumentParser):
-    """One line and status 2, instead of a page of usage."""
+    """An argument parser that reports an error in one line, without the usage text."""
 
     def error(self, message: str) -> NoReturn:
+        """Print the message and exit with status 2."""
         command = self.prog.rpartition(".")[2]
         self.exit(USAGE, f"{command}: {message} (--help says how)\n")
 
@@ -70,9 +71,17 @@ def load_recording(name: str) -> Recording:
 
 
 def read_file(name: str) -> tuple[str, History]:
-    """A file's format ("" is ours) and its history; "-" is standard input. Raises HistoryError or OSError."""
-    whose, history = read_any(_read_text(name))
-    return whose, history if whose else with_beginnings(history)
+    """Read a history file, and return its format ("" for this project's format) and its history.
+
+    Args:
+        name: The file's path, or "-" for standard input.
+
+    Raises:
+        HistoryError: A part of the file cannot be understood.
+        OSError: The file cannot be read.
+    """
+    format_name, history = read_any(_read_text(name))
+    return format_name, history if format_name else with_beginnings(history)
 
 
 def _read_text(name: str) -> str:
@@ -87,18 +96,22 @@ def _read_text(name: str) -> str:
 
 
 def say(line: str, out: TextIO) -> None:
-    """On one line, whatever names it quotes and whatever the terminal can show."""
+    """Print text as one line, escaping the characters that the stream cannot encode."""
     encoding = out.encoding or "utf-8"
     try:
         out.write(" ".join(line.split()).encode(encoding, "backslashreplace").decode(encoding) + "\n")
-        out.flush()  # what comes next may take long
+        out.flush()  # the next result may take a long time
     except BrokenPipeError:  # `head` has read enough; the exit status must still be the verdict's
         with open(os.devnull, "wb") as nowhere:  # noqa: PTH123
             os.dup2(nowhere.fileno(), out.fileno())
 
 
 def in_time(answers: Iterator[_Answer], limit_s: float) -> Iterator[_Answer]:
-    """Those that come within so many seconds; what is still being looked for then ends with the process."""
+    """Yield the items that ``answers`` produces within ``limit_s`` seconds.
+
+    The iterator runs in a daemon thread, which continues after the limit until the process exits. Where
+    threads are unavailable, there is no limit.
+    """
     ready = SimpleQueue[_Answer | None]()
 
     def find() -> None:
@@ -108,7 +121,7 @@ def in_time(answers: Iterator[_Answer], limit_s: float) -> Iterator[_Answer]:
 
     try:
         Thread(target=find, daemon=True).start()
-    except RuntimeError:  # a browser's tab has no threads, and a button to stop it
+    except RuntimeError:  # the browser has no threads; its stop button replaces the time limit
         yield from answers
         return
     deadline = time.monotonic() + limit_s

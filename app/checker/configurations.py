@@ -15,8 +15,8 @@ included. Orders that cannot be extended in this way are dropped. If no order wo
 is a *misfit* and the history is not linearizable.
 
 For example, write(1) and write(2) are in progress when a read of 1 completes. Two orders survive:
-[write(1), read] and [write(2), write(1), read]. If write(2) then completes, the first becomes [write(1),
-read, write(2)], so a later read may return either value.
+[write(1), read] and [write(2), write(1), read]. If write(2) then completes, the first order becomes
+[write(1), read, write(2)], so a later read may return either value.
 
 Three rules keep the number of orders small:
 
@@ -424,7 +424,7 @@ class _Proof:
             if not _changes(read):
                 return False
             unsure.add(id(read))
-        # If a compare-and-set lacks a possible source, treat it as a write, which constrains the order less.
+        # A compare-and-set with a missing writer is treated as a write, which constrains the order less.
         relaxed = [
             replace(operation, op="write", expected=None) if id(operation) in unsure else operation
             for operation in part

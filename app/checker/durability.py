@@ -1,9 +1,11 @@
-"""Durability of transactions: what was acknowledged is kept, and nothing that was aborted.
+"""This module checks durability: acknowledged transactions are stored, and aborted transactions are not.
 
-The promise that a primary makes with its backup (Alsberg & Day, ICSE 1976; Budhiraja et al., "The
-Primary-Backup Approach", 1993). A key is a transaction's id. It is written once, but the same request may be
-sent again: writes of one value to one key are attempts of one transaction. A read returns what is stored, or
-null where nothing is.
+Primary-backup replication provides this guarantee (Alsberg & Day, ICSE 1976; Budhiraja et al., "The
+Primary-Backup Approach", 1993).
+
+In the history, a key is the id of a transaction. Each key has one value, but a client may retry its
+request, so writes of the same value to the same key are attempts of one transaction. A read returns the
+stored value, or null if nothing is stored.
 """
 
 from collections.abc import Iterator, Sequence
@@ -15,9 +17,9 @@ from app.checker.wording import Wording, counted, quoted
 
 
 def durable(history: History) -> Verdict:
-    """Whether all that was acknowledged is stored, once, and nothing that was aborted or never submitted.
+    """Check that every acknowledged transaction is stored once, and that nothing aborted or invented is.
 
-    An acknowledged key that nobody read afterwards leaves it in doubt: nobody looked.
+    The verdict is "in doubt" if an acknowledged key was never read afterwards.
     """
     say = Wording(history.start_ns)
     groups = history.by_key()
@@ -35,24 +37,28 @@ def _lost(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
         for read in answered_reads(operations):
             if write.precedes(read) and read.value != write.value:
                 found = "nothing" if read.value is None else quoted(read.value)
-                told = f"{say.was_told(write)} that {quoted(write.key)} is stored"
+                response = f"{say.was_told(write)} that {quoted(write.key)} is stored"
                 late = say.at(read.invoked_ns)
-                yield violated(f"{told}, yet {read.process} found {found} there {late}", write, read)
+                yield violated(f"{response}, yet {read.process} found {found} there {late}", write, read)
 
 
 def _aborted_but_stored(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
-    """A refusal is for ever, unless another attempt may have succeeded between it and the read."""
+    """Find reads of an aborted value. A refusal is final unless a retry may have succeeded since."""
     for refused in writes(operations, "refused"):
         others = [write for write in writes(operations, "ok", "unknown") if write.value == refused.value]
         was_stored = any(write.precedes(refused) for write in others)
-        later = [one for one in others if one.outcome == "ok" or one.invoked_ns > refused.invoked_ns]
+        later = [
+            attempt
+            for attempt in others
+            if attempt.outcome == "ok" or attempt.invoked_ns > refused.invoked_ns
+        ]
         for read in answered_reads(operations):
             if not refused.precedes(read) or read.value != refused.value:
                 continue
             if was_stored or all(map(read.precedes, later)):
-                told = f"{say.was_told(refused)} that {quoted(refused.key)} was aborted"
+                response = f"{say.was_told(refused)} that {quoted(refused.key)} was aborted"
                 late = say.at(read.invoked_ns)
-                yield violated(f"{told}, yet {read.process} read it {late}", refused, read)
+                yield violated(f"{response}, yet {read.process} read it {late}", refused, read)
 
 
 def _invented(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
@@ -63,29 +69,29 @@ def _invented(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict
 
 
 def _two_values(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
-    """One id stands for one value, in what is acknowledged and in what is read."""
+    """Find an id that was acknowledged with two different values, or read with two different values."""
     key = quoted(operations[0].key)
-    for one, other in pairwise(writes(operations, "ok")):
-        if one.value != other.value:
-            both = f"{quoted(one.value)} and {quoted(other.value)} were both acknowledged as {key}"
-            yield violated(f"{both}: {say.was_told(one)} and {say.was_told(other)}", one, other)
-    for one, other in pairwise(read for read in answered_reads(operations) if read.value is not None):
-        if one.value != other.value:
-            yield violated(f"{key} has two values: {say.began(one)}, {say.began(other)}", one, other)
+    for first, second in pairwise(writes(operations, "ok")):
+        if first.value != second.value:
+            both = f"{quoted(first.value)} and {quoted(second.value)} were both acknowledged as {key}"
+            yield violated(f"{both}: {say.was_told(first)} and {say.was_told(second)}", first, second)
+    for first, second in pairwise(read for read in answered_reads(operations) if read.value is not None):
+        if first.value != second.value:
+            yield violated(f"{key} has two values: {say.began(first)}, {say.began(second)}", first, second)
 
 
 def _never_looked(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
     acknowledged = writes(operations, "ok")
     reads = answered_reads(operations)
     if acknowledged and not any(write.precedes(read) for write in acknowledged for read in reads):
-        told = f"{say.was_told(acknowledged[0])} that {quoted(acknowledged[0].key)} is stored"
-        yield Verdict("in doubt", f"{told}, but nobody read it afterwards")
+        response = f"{say.was_told(acknowledged[0])} that {quoted(acknowledged[0].key)} is stored"
+        yield Verdict("in doubt", f"{response}, but nobody read it afterwards")
 
 
 def _stored_twice(history: History, say: Wording) -> Iterator[Verdict]:
-    found: dict[object, Operation] = {}
+    first_reads: dict[object, Operation] = {}
     for read in answered_reads(history.operations):
-        first = found.setdefault(read.value, read)
+        first = first_reads.setdefault(read.value, read)
         if read.value is not None and first.key != read.key:
             twice = f"{say.began(first)} as {quoted(first.key)} and {say.began(read)} as {quoted(read.key)}"
             yield violated(f"stored twice: {twice}", first, read)

@@ -1,10 +1,12 @@
-"""What a recorded history kept of each model: those of app.checker.models, and eventual convergence.
+"""This module checks a history against every model in app.checker.models, and for eventual convergence.
 
-Where a model's definition stands there, so does what implies what; linearizable implies convergent too, if it
-goes quiet. None of the arrows can be turned round. Linearizability is a matter of each key (Herlihy & Wing,
-TOPLAS 1990, theorem 1), so keys that are linearizable are sequential together. Sequential, causal and
-real-time causal are not, and are asked of all keys together if one wishes; the guarantees for one client are
-asked of each key. A refused write did not happen; a read that returned nothing counts for nothing.
+app.checker.models defines the models and shows which model implies which. None of those implications holds
+in reverse. Linearizability also implies convergence, once the updates stop.
+
+Linearizability is a local property (Herlihy & Wing, TOPLAS 1990, theorem 1), so keys that are each
+linearizable are also sequentially consistent together. Sequential, causal and real-time causal consistency
+are not local, so they can optionally be checked on all keys together. The session guarantees are always
+checked for each key. Refused writes and reads without a result are ignored.
 """
 
 import math
@@ -32,7 +34,7 @@ _QUICK_FIRST: tuple[Guarantee, ...] = (
     "eventually convergent", "linearizable", *_FOR_ONE_CLIENT, *_FOR_A_STORE
 )  # fmt: skip
 
-# What "held" says, and why nobody can tell where nothing was asked.
+# For each guarantee: the sentence for "held", and the sentence if no operation tested the guarantee.
 _SENTENCES: Mapping[Guarantee, tuple[str, str]] = {
     "linearizable": (ONE_COPY, "nothing happened"),
     "sequential": ("a single order explains every read", "nothing happened"),
@@ -60,15 +62,22 @@ _SENTENCES: Mapping[Guarantee, tuple[str, str]] = {
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """What a history says of one guarantee."""
+    """The result of checking one guarantee on a history.
+
+    Attributes:
+        verdict: "held", "violated" or "undecided".
+        operations: The number of operations that tested the guarantee. "held" covers only these operations.
+        sentence: The explanation for the user.
+        indexes: The positions of the witness in the history's operations, so that a timeline can mark them.
+    """
 
     verdict: Literal["held", "violated", "undecided"]
-    operations: int  # that it was asked of: "held" is not more than this
+    operations: int
     sentence: str
-    indexes: tuple[int, ...] = ()  # of the guilty operations in the history, for a timeline to mark
+    indexes: tuple[int, ...] = ()
 
     def cell(self) -> dict[str, Any]:
-        """As a table of findings in JSON has it."""
+        """Return the finding as a cell for a JSON table of findings."""
         witness = None if self.verdict == "held" else self.sentence
         return {
             "verdict": self.verdict,
@@ -81,22 +90,31 @@ class Finding:
 def judge_all(
     history: History, *, together: bool = False, budget: int = BUDGET, quiet_s: float = QUIET_S
 ) -> dict[Guarantee, Finding]:
-    """What a history says of every guarantee. HistoryError if it can't be judged.
+    """Check every guarantee, and return the findings in the order of ``GUARANTEES``.
 
     Args:
-        history: with unique values, and processes that do one thing at a time.
-        together: whether to ask of all keys together if they are sequential and causal. Neither is local.
-        budget: steps of the search for one order of several keys, after which it's undecided.
-        quiet_s: how long after the last change a read has to come to show where it all ended.
+        history: A history with unique written values, in which each process has one operation at a time.
+        together: Whether to check the sequential and causal models on all keys together instead of on each
+            key.
+        budget: The step limit of the search for one order of several keys. The finding is "undecided" if
+            the search reaches it.
+        quiet_s: How many seconds after the last change a read must begin to count as a final read.
+
+    Raises:
+        HistoryError: The history does not meet the conditions above.
     """
-    found = dict(judged(history, together=together, budget=budget, quiet_s=quiet_s))
-    return {guarantee: found[guarantee] for guarantee in GUARANTEES}
+    findings = dict(judged(history, together=together, budget=budget, quiet_s=quiet_s))
+    return {guarantee: findings[guarantee] for guarantee in GUARANTEES}
 
 
 def judged(
     history: History, *, together: bool = False, budget: int = BUDGET, quiet_s: float = QUIET_S
 ) -> Iterator[tuple[Guarantee, Finding]]:
-    """As :func:`judge_all`, each as soon as it is decided; HistoryError comes at once."""
+    """Return an iterator over the findings of :func:`judge_all` that decides them one by one, fastest first.
+
+    Raises:
+        HistoryError: The history cannot be checked. It is raised by this call, before any iteration.
+    """
     keys = history.by_key()
     stores = {"all keys": list(history.operations)} if together else keys
     for operations in (*keys.values(), *stores.values()):
@@ -104,7 +122,7 @@ def judged(
     for operations in keys.values():
         sources_of(operations)
     say, versions = Wording(history.start_ns), recorded_versions(history.operations)
-    linearizable: set[str] = set()  # of these keys all other models hold, and nothing is looked for
+    linearizable: set[str] = set()  # these keys satisfy all weaker models, so they need no search
 
     def found_of(guarantee: Guarantee) -> Finding:
         parts = stores if guarantee in _FOR_A_STORE else keys
@@ -123,7 +141,7 @@ def judged(
                 found = [complaint] if complaint else []
             size += shown
             key = f"{quoted(name)}: " if len(parts) > 1 else ""
-            complaints += [replace(one, sentence=f"{key}{one.sentence}") for one in found]
+            complaints += [replace(verdict, sentence=f"{key}{verdict.sentence}") for verdict in found]
         return _finding(guarantee, size, complaints, history)
 
     return ((guarantee, found_of(guarantee)) for guarantee in _QUICK_FIRST)
@@ -132,17 +150,17 @@ def judged(
 def _complaint(
     guarantee: Name, operations: Sequence[Operation], versions: Versions, say: Wording, budget: int
 ) -> Verdict | None:
-    """A read of what nobody wrote breaks every promise."""
-    if guarantee == "linearizable":  # by zones first, whose witness is a stale read
+    """Return why a model does not hold, or None. A read of an unwritten value violates every model."""
+    if guarantee == "linearizable":  # check the zones first, because a stale read is the clearest witness
         stale = not_linearizable(operations, say)
-        if stale or not versions:  # and then by what the system recorded, too
+        if stale or not versions:  # with recorded versions, go on to check their order too
             return stale
     invented = next(unwritten_reads(operations, say), None)
     return invented or broken(guarantee, operations, versions, say, budget)
 
 
 def _shown(operations: Sequence[Operation]) -> int:
-    """How many of them are known to have happened: the others, refused or never heard of, show nothing."""
+    """Count the operations that are known to have taken effect. The others are no evidence."""
     seen = {(read.key, read.value) for read in answered_reads(operations)}
     recorded = [operation for operation in effective(operations) if operation.process != INITIAL_WRITER]
     return sum(
@@ -151,7 +169,7 @@ def _shown(operations: Sequence[Operation]) -> int:
 
 
 def _finding(guarantee: Guarantee, asked: int, complaints: Sequence[Verdict], history: History) -> Finding:
-    """The shortest witness of a violation, or else why it is undecided, or else that it held."""
+    """Return the violation with the shortest witness, or else an "undecided" finding, or else "held"."""
     held, nothing = _SENTENCES[guarantee]
     if complaints:
         worst = min(complaints, key=_weight)
@@ -165,7 +183,7 @@ def _finding(guarantee: Guarantee, asked: int, complaints: Sequence[Verdict], hi
 
 
 def _weight(complaint: Verdict) -> tuple[bool, int, int]:
-    """Violations first, then the fewest guilty operations, then the earliest."""
+    """Return a sort key: violations first, then the shortest witness, then the earliest."""
     latest = max((operation.invoked_ns for operation in complaint.witness), default=0)
     return complaint.outcome != "violated", len(complaint.witness), latest
 
@@ -173,37 +191,45 @@ def _weight(complaint: Verdict) -> tuple[bool, int, int]:
 def convergence(
     register: RegisterHistory, faults: Sequence[FaultEvent], quiet_s: float, say: Wording
 ) -> tuple[int, list[Verdict]]:
-    """Once nothing changes any more, everybody comes to read the same last value.
+    """Check that all processes read the same final value after the changes have stopped.
 
     "If no updates take place for a long time, all replicas will gradually become consistent" (van Steen &
-    Tanenbaum, chapter 7; Viotti & Vukolić, ACM Computing Surveys 2016, section 3.2). How long nobody says, so
-    it's a parameter. The value must be that of a last write, one that isn't older than another that happened;
-    of concurrent writes any may be the last. A process that looked too early leaves it undecided.
+    Tanenbaum, chapter 7; Viotti & Vukolić, ACM Computing Surveys 2016, section 3.2). The definition does
+    not say how long, so the time is a parameter. The final value must not be older than any write that
+    took effect. Any one of several concurrent writes may win. If a process's last read came too early, the
+    result is inconclusive.
 
-    Returns how many processes looked, and what speaks against it.
+    Args:
+        register: The operations on one key.
+        faults: The history's fault events, which also count as changes.
+        quiet_s: How many seconds after the last change a read must begin to count as a final read.
+        say: Formats operations for the verdicts' sentences.
+
+    Returns:
+        The number of processes that read the key, and the "violated" and "in doubt" verdicts.
     """
     changes: list[float] = [fault.at_ns for fault in faults]
-    # an unknown write never ended, but once it has been read it can change nothing any more
+    # An unknown write never completes, but it cannot change the register again after it has been read.
     changes += [seen.ended_ns for seen in register.evidence()]
     quiet = max(changes, default=-math.inf) + quiet_s * 1e9
-    ends = {read.process: read for read in register.reads}.values()
-    late = [end for end in ends if end.invoked_ns >= quiet]
-    early = [end for end in ends if end.invoked_ns < quiet]
+    last_reads = {read.process: read for read in register.reads}.values()
+    late = [read for read in last_reads if read.invoked_ns >= quiet]
+    early = [read for read in last_reads if read.invoked_ns < quiet]
     impossible = list(register.impossible_reads(say))
-    return len(ends), impossible or list(_complaints(register, late, early, say))
+    return len(last_reads), impossible or list(_complaints(register, late, early, say))
 
 
 def _complaints(
     register: RegisterHistory, late: Sequence[Operation], early: Sequence[Operation], say: Wording
 ) -> Iterator[Verdict]:
-    for one, other in pairwise(sorted(late, key=lambda end: end.invoked_ns)):
-        if one.value != other.value:
-            yield violated(f"in the end {say.began(one)}, but {say.began(other)}", one, other)
-    for end in late:
+    for read, other in pairwise(sorted(late, key=lambda last_read: last_read.invoked_ns)):
+        if read.value != other.value:
+            yield violated(f"in the end {say.began(read)}, but {say.began(other)}", read, other)
+    for last_read in late:
         for seen in register.evidence():
-            if register.older(end.value, seen.value):
-                stale = register.stale(end, seen).verdict(say)
+            if register.older(last_read.value, seen.value):
+                stale = register.stale(last_read, seen).verdict(say)
                 yield violated(f"in the end {stale.sentence}", *stale.witness)
-    for end in early:
+    for last_read in early:
         soon = "its last read: too soon after the last change to tell"
-        yield Verdict("in doubt", f"{say.began(end)}, {soon}", (end,))
+        yield Verdict("in doubt", f"{say.began(last_read)}, {soon}", (last_read,))

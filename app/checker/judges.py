@@ -1,4 +1,7 @@
-"""The last word on each demo's run: what its checkers say of a history, in the demo's words where it held."""
+"""This module combines the checks for each demo into one verdict.
+
+If the guarantees held, the verdict's sentence uses the demo's own terms.
+"""
 
 from dataclasses import replace
 
@@ -13,7 +16,10 @@ _UNDOING = ("heal", "mend", "restart", "back")
 
 
 def judge_copies(history: History) -> Verdict:
-    """Copies of a configuration: they converge, none goes back to an older value, and no update is lost."""
+    """Check the replicas of an eventually consistent configuration.
+
+    The replicas must converge, none may return to an older value, and no acknowledged update may be lost.
+    """
     return _where_it_held(
         worst([converged(_of_the_living(history)), monotonic_reads(history), *undone(history)]),
         f"all copies converged, none went back, no acknowledged update was lost "
@@ -22,7 +28,7 @@ def judge_copies(history: History) -> Verdict:
 
 
 def judge_payloads(history: History) -> Verdict:
-    """Payloads of a primary and its backup: the answers "stored" and "not stored" are both true."""
+    """Check a primary-backup history: the responses "stored" and "not stored" must both be true."""
     requests = writes(history.operations)
     asked, stored = counted(len(requests), "request"), len(writes(requests, "ok"))
     return _where_it_held(
@@ -33,14 +39,14 @@ def judge_payloads(history: History) -> Verdict:
 
 
 def judge_registers(history: History) -> Verdict:
-    """Registers over replicas: each is linearizable."""
+    """Check that every replicated register is linearizable, and report how many replicas were down."""
     most = most_down(history)
     down = f"; up to {counted(most, 'replica')} down" if most else ""
     return _where_it_held(check_registers(history), one_copy(len(history.operations), down))
 
 
 def harms(history: History) -> list[FaultEvent]:
-    """Its faults, without what undid them."""
+    """Return the injected faults of a history, without the events that ended them."""
     return [fault for fault in history.faults if not fault.op.startswith(_UNDOING)]
 
 
@@ -49,7 +55,7 @@ def _faults(history: History) -> str:
 
 
 def most_down(history: History) -> int:
-    """How many replicas were down at the same time, at most: their hosts cut off, crashed or gone."""
+    """Return the largest number of replicas that were partitioned, crashed or gone at the same time."""
     down: set[object] = set()
     most = 0
     for fault in history.faults:
@@ -62,7 +68,7 @@ def most_down(history: History) -> int:
 
 
 def _of_the_living(history: History) -> History:
-    """Without the reads of pods that are dead at the end: those copies converge when they return."""
+    """Drop the operations of pods that are gone at the end. Their replicas converge when they return."""
     ends = {fault.value: fault.op for fault in history.faults if fault.op in ("gone", "back")}
     kept = [operation for operation in history.operations if ends.get(operation.process) != "gone"]
     return History.of([*kept, *history.faults])

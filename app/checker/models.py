@@ -1,33 +1,37 @@
-"""The models of the chapter, by one definition.
+"""This module defines the consistency models of the textbook's chapter in one common framework.
 
-An *explanation* of what processes read is one order of the writes (their *arbitration*), and of each write
-and read which writes it sees: all that stand before it (its *visibility*). A read returns the last write of
-its key that it sees. A model says three things of explanations:
+An *explanation* of a history is an order of the writes (their *arbitration*) with the reads placed among
+them. Each operation sees the writes before it (its *visibility*), and a read returns the last write to its
+key that it sees. A model makes three choices about explanations:
 
-- which of a process's own operations keep their order in it: the pairs read-read (monotonic reads),
+- Which pairs of a process's own operations keep their program order: read-read (monotonic reads),
   write-write (monotonic writes), write-read (read your writes), read-write (writes follow reads), or all
-- whether one explains the reads of all processes, or each process has an explanation of its own
-- whether the clock counts
+  four.
+- Whether one order must explain the reads of all processes, or each process may have its own order.
+- Whether the order must respect real time.
 
-                       pairs          an order for    the clock
-    linearizable       all four       all             what ended comes before what began later
-    sequential         all four       all
-    real-time causal   all four       each process    what ended comes before the writes that began later
-    causal             all four       each process
-    the single ones    one of four    each process
+The models choose as follows:
 
-Whoever asks more implies whoever asks less, so what implies what is read off the table:
+    model               pairs         one order for   real time
+    linearizable        all four      all processes   completed operations precede later operations
+    sequential          all four      all processes
+    real-time causal    all four      each process    completed operations precede later writes
+    causal              all four      each process
+    session guarantees  one of four   each process
 
-    linearizable  ->  sequential        ->  causal  ->  each of the four
-    linearizable  ->  real-time causal  ->  causal  =   the four together, in one explanation
+A model implies every model that requires less, so the table gives these implications:
 
-docs/models.md has an example of each, and who defined it. Causal is causal memory, as in the textbook: of
-concurrent writes each process may see its own order.
+    linearizable  ->  sequential        ->  causal  ->  each session guarantee
+    linearizable  ->  real-time causal  ->  causal  =   all four session guarantees in one explanation
 
-If the system itself recorded the order of the writes to a key (a zxid; a counter and the write's id), every
-explanation keeps to that. If not, whichever order serves is taken, and a guarantee for one client says little
-by itself: only a read that goes back and forth, or back to null, tells. An unknown write may have happened at
-any time after its invocation, so nothing that its process did later has to come after it.
+docs/models.md has an example and the source of each model. "Causal" means causal memory, as in the
+textbook: processes may see concurrent writes in different orders.
+
+If the system recorded the order of the writes to a key (as a zxid, or as a counter with the write's id),
+every explanation must respect that order. Otherwise any order is allowed, and a single session guarantee
+is weak: only reads that switch to another value and back, or return to null, can violate it. A write with
+an unknown outcome may take effect at any time after its invocation, so later operations of its process
+need not follow it.
 """
 
 from bisect import bisect_left
@@ -54,33 +58,40 @@ Name: TypeAlias = Literal[
 ]
 
 BUDGET = 20_000  # steps of the search: about a second
-_LESS = 1_000  # steps for each part of a history that is tried as the witness
+_LESS = 1_000  # the step limit for each part of a history that is tried as the witness
 
 
 @dataclass(frozen=True, slots=True)
 class _Judged:
     outcome: Literal["held", "violated", "undecided"]
-    process: str = ""  # whose reads have no explanation, if each process has one of its own
+    process: str = ""  # the process whose reads are unexplained, in a model with per-process orders
 
 
 @dataclass(frozen=True, slots=True)
 class Model:
-    """What an explanation must keep, and how one says that there is none."""
+    """A consistency model, given as the constraints that an explanation must satisfy.
+
+    Attributes:
+        pairs: The kinds (earlier, later) of a process's operations that keep their program order.
+        order_for: "all" if one order must explain all reads, or "each" if each process has its own order.
+        clocked: The kinds of operation that must follow everything that completed before their invocation.
+        complaint: The sentence that reports a violation. It may contain the placeholder ``{process}``.
+    """
 
     pairs: Collection[tuple[Action, Action]]
     order_for: Literal["all", "each"]
-    clocked: Collection[Action]  # which operations come after all that had ended before they began
+    clocked: Collection[Action]
     complaint: str
 
     def must(self, events: NumberedEvents, versions: Versions) -> Iterator[tuple[int, int]]:
-        """What comes before what in every explanation."""
+        """Yield the constraints that every explanation must satisfy, as event numbers (earlier, later)."""
         yield from events.given()
         yield from _recorded(events, versions)
         yield from self.program_order(events)
         yield from self._clock(events)
 
     def program_order(self, events: NumberedEvents) -> Iterator[tuple[int, int]]:
-        """What each process did before what: of the pairs that count, those from which the others follow."""
+        """Yield the model's program-order constraints. Some that follow by transitivity are omitted."""
         for session in events.sessions:
             done: dict[Action, list[int]] = {"read": [], "write": []}
             for later in session:
@@ -88,12 +99,15 @@ class Model:
                 for kind, earlier in done.items():
                     if (kind, op) in self.pairs:
                         last_only = (kind, kind) in self.pairs
-                        yield from ((one, later) for one in (earlier[-1:] if last_only else earlier))
+                        yield from ((number, later) for number in (earlier[-1:] if last_only else earlier))
                 if events[later].outcome == "ok":
                     done[op].append(later)
 
     def _clock(self, events: NumberedEvents) -> Iterator[tuple[int, int]]:
-        """What had ended by the clock before what began: of each process the last, after the rest of it."""
+        """Yield the real-time constraints.
+
+        For each process, only its last completed operation is needed. Program order implies the others.
+        """
         operations = [number for session in events.sessions for number in session]
         clocked = [number for number in operations if events[number].op in self.clocked]
         for session in events.sessions:
@@ -105,7 +119,14 @@ class Model:
                     yield done[ended - 1], later
 
     def judge(self, operations: Sequence[Operation], versions: Versions, budget: int) -> _Judged:
-        """Whether there is an explanation; every value that was read must have been written."""
+        """Decide whether the operations have an explanation in this model.
+
+        Args:
+            operations: The operations, in the order of their invocation. Every value that was read must
+                have been written.
+            versions: The order of the writes as the system recorded it, from :func:`recorded_versions`.
+            budget: The maximum number of search steps, after which the outcome is "undecided".
+        """
         events = NumberedEvents.of(operations)
         pairs = list(self.must(events, versions))
         past = events.closure(pairs, events.reads_of())
@@ -115,7 +136,7 @@ class Model:
             return _Judged(Search(events, past).decide(budget) if search else "held")
         if self.order_for == "all":
             return _Judged("violated")
-        # what doesn't refute all reads together refutes none of them alone, but not the other way round
+        # No single order explains all reads, but each process may still have an order of its own.
         for process in dict.fromkeys(operation.process for operation in operations):
             if events.closure(pairs, events.reads_of(process)) is None:
                 return _Judged("violated", process)
@@ -123,7 +144,7 @@ class Model:
 
 
 def _recorded(events: NumberedEvents, versions: Versions) -> Iterator[tuple[int, int]]:
-    """The order of a key's writes as the system recorded it: a version with the next."""
+    """Yield a constraint from each write to the writes with the next recorded version of its key."""
     ranks: dict[str, dict[Version, list[int]]] = {}
     for (key, value), write in events.places.items():
         if version := versions.get((key, value)):
@@ -150,43 +171,55 @@ MODELS: Mapping[Name, Model] = {
 
 
 def recorded_versions(operations: Iterable[Operation]) -> Versions:
-    """Of each value the least version that its write or a read of it was given.
+    """Return the lowest version that was reported for each (key, value), by its write or by a read.
 
-    A read of a configuration is given that of the whole, which may be newer than the value of one key.
+    The lowest is used because a read of a configuration reports the version of the whole configuration,
+    which may be newer than the value of one key.
     """
     versions: dict[tuple[str, Value], Version] = {}
-    for one in operations:
-        if one.version is not None and one.value is not None and one.outcome == "ok":
-            place = one.key, one.value
-            versions[place] = min(one.version, versions.get(place, one.version))
+    for operation in operations:
+        if operation.version is not None and operation.value is not None and operation.outcome == "ok":
+            place = operation.key, operation.value
+            versions[place] = min(operation.version, versions.get(place, operation.version))
     return versions
 
 
 def asked(name: Name, operations: Sequence[Operation], versions: Versions) -> int:
-    """How many operations could show a guarantee for one client broken: what it did before binds them.
+    """Return how many operations could have violated the session guarantee ``name``.
 
-    Of a write only the order that the system recorded shows whether it stands behind what it should.
+    An operation counts if the guarantee orders it after an earlier operation of its process. A write
+    counts only if both operations have recorded versions, because nothing else reveals its position.
     """
-    pairs, events, found = MODELS[name].pairs, NumberedEvents.of(operations), 0
+    pairs, events, count = MODELS[name].pairs, NumberedEvents.of(operations), 0
     for session in events.sessions:
         before: set[tuple[Action, bool]] = set()
         for event in map(events.__getitem__, session):
             recorded = (event.key, event.value) in versions
-            found += any(
+            count += any(
                 (kind, event.op) in pairs and (event.op == "read" or (recorded and known))
                 for kind, known in before
             )
             if event.outcome == "ok":
                 before.add((event.op, recorded))
-    return found
+    return count
 
 
 def broken(
     name: Name, operations: Sequence[Operation], versions: Versions, say: Wording, budget: int = BUDGET
 ) -> Verdict | None:
-    """Why operations, in the order of invocation, don't keep a model, or undecided; None if they do.
+    """Look for a violation of one model.
 
-    Every value that was read must have been written. The guarantees for one client are asked of one key.
+    Args:
+        name: The model. For a session guarantee, pass the operations of one key only.
+        operations: The operations, in the order of their invocation. Every value that was read must have
+            been written.
+        versions: The order of the writes as the system recorded it, from :func:`recorded_versions`.
+        say: Formats operations for the verdict's sentence.
+        budget: The maximum number of search steps.
+
+    Returns:
+        None if the model holds. Otherwise a "violated" verdict with a minimal witness, or an "in doubt"
+            verdict if the budget ran out.
     """
     model = MODELS[name]
     outcome = model.judge(operations, versions, budget).outcome
@@ -197,61 +230,68 @@ def broken(
             "in doubt", f"in {counted(budget, 'step')} no order was found that explains what was read"
         )
     needed = 0 if model.judge(operations, versions, 0).outcome == "violated" else min(budget, _LESS)
-    guilty = fewest(operations, lambda part: model.judge(part, versions, needed).outcome == "violated")
-    complaint = model.complaint.format(process=model.judge(guilty, versions, needed).process)
-    if model.judge(guilty, {}, needed).outcome == "held":  # it is the recorded order that convicts them
-        complaint += f" (the system recorded {_in_order(guilty, versions)})"
-    return violated(f"{say.told(guilty)}: {complaint}", *guilty)
+    witness = fewest(operations, lambda part: model.judge(part, versions, needed).outcome == "violated")
+    complaint = model.complaint.format(process=model.judge(witness, versions, needed).process)
+    if model.judge(witness, {}, needed).outcome == "held":  # the violation depends on recorded versions
+        complaint += f" (the system recorded {_in_order(witness, versions)})"
+    return violated(f"{say.told(witness)}: {complaint}", *witness)
 
 
 def _in_order(operations: Sequence[Operation], versions: Versions) -> str:
-    """The values of each key, the oldest first."""
-    places = {(one.key, one.value) for one in operations} & versions.keys()
+    """Describe the recorded order of each key's values, oldest first."""
+    places = {(operation.key, operation.value) for operation in operations} & versions.keys()
     keys = sorted({key for key, _ in places})
-    orders = [sorted((one for one in places if one[0] == key), key=versions.__getitem__) for key in keys]
+    orders = [
+        sorted((place for place in places if place[0] == key), key=versions.__getitem__) for key in keys
+    ]
     return "; ".join(" before ".join(quoted(value) for _, value in order) for order in orders if order[1:])
 
 
-# --- the witness: what is left of a history when all that its guilt doesn't need is gone ------------------
+# --- shrinking a history to a minimal witness ---------------------------------------------------------------
 
 Guilty = Callable[[Sequence[Operation]], bool]
 
 
 def fewest(operations: Sequence[Operation], guilty: Guilty) -> tuple[Operation, ...]:
-    """Operations that are guilty together, and of which none can be left out.
+    """Shrink a violating history to a witness from which no operation can be removed.
 
-    One process alone is easier to follow than two, and two easier than many; and what happened within a short
-    time easier than what didn't. So these are tried first. This works for every promise that a part of a
-    history keeps if the whole does.
+    Short witnesses with few processes are the easiest to follow. The function therefore first tries the
+    operations of one or two processes, then trims both ends by binary search, and finally removes blocks
+    of decreasing size.
+
+    Args:
+        operations: Operations that violate a guarantee.
+        guilty: Returns whether a subset still violates the guarantee. The guarantee must hold for every
+            subset of a history for which it holds.
     """
-    few = _of_few_processes(operations, guilty)
-    last = bisect_left(range(len(few)), True, key=lambda last: guilty(few[: last + 1]))
-    few = few[: last + 1]
-    first = bisect_left(range(len(few)), True, key=lambda first: not guilty(few[first + 1 :]))
-    few = few[first:]
-    size = len(few) // 2
+    witness = _of_few_processes(operations, guilty)
+    last = bisect_left(range(len(witness)), True, key=lambda last: guilty(witness[: last + 1]))
+    witness = witness[: last + 1]
+    first = bisect_left(range(len(witness)), True, key=lambda first: not guilty(witness[first + 1 :]))
+    witness = witness[first:]
+    size = len(witness) // 2
     while size:
-        few = _without_pieces(few, size, guilty)
+        witness = _without_pieces(witness, size, guilty)
         size //= 2
-    return tuple(few)
+    return tuple(witness)
 
 
-def _of_few_processes(operations: Sequence[Operation], guilty: Guilty) -> Sequence[Operation]:
+def _of_few_processes(operations: Sequence[Operation], violates: Guilty) -> Sequence[Operation]:
     processes = list(dict.fromkeys(operation.process for operation in operations))
     for number in (1, 2):
         for chosen in combinations(processes, number):
             part = [operation for operation in operations if operation.process in chosen]
-            if guilty(part):
+            if violates(part):
                 return part
     return operations
 
 
-def _without_pieces(operations: Sequence[Operation], size: int, guilty: Guilty) -> Sequence[Operation]:
-    """Without those pieces of so many operations that can be left out."""
+def _without_pieces(operations: Sequence[Operation], size: int, violates: Guilty) -> Sequence[Operation]:
+    """Remove each block of ``size`` operations that the violation does not need."""
     start = 0
     while start < len(operations):
         rest = [*operations[:start], *operations[start + size :]]
-        if guilty(rest):
+        if violates(rest):
             operations = rest
         else:
             start += size

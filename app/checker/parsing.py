@@ -1,4 +1,4 @@
-"""Reading a history back. Its lines are input: checked field by field, refused with a message."""
+"""This module parses this project's history format, JSON lines, and validates every field."""
 
 import json
 from collections import Counter
@@ -8,7 +8,7 @@ from typing import Any
 from app.checker.history import NEMESIS, FaultEvent, History, HistoryError, Operation, Version
 from app.checker.wording import quoted
 
-# A process is named in each sentence about it.
+# Names are limited because every sentence about a process repeats its name.
 _MOST_NAME = 100
 _MOST_REPLICAS = 100
 _VALUE = (str, int, type(None))
@@ -16,7 +16,11 @@ _KINDS = {str: "a string", int: "a whole number", type(None): "null"}
 
 
 def read_history(lines: Iterable[str]) -> History:
-    """A history from its lines, the blank ones skipped. HistoryError says which line is wrong, and how."""
+    """Parse a history from its lines, skipping blank lines.
+
+    Raises:
+        HistoryError: A line is invalid. The message gives the line number and the reason.
+    """
     entries: list[Operation | FaultEvent] = []
     for number, line in enumerate(lines, start=1):
         try:
@@ -28,13 +32,18 @@ def read_history(lines: Iterable[str]) -> History:
 
 
 def from_json(line: str) -> Operation | FaultEvent:
-    """The operation or the fault that one line tells of."""
+    """Parse one line into an operation or a fault.
+
+    Raises:
+        HistoryError: The line is not a JSON object, or a field is missing or invalid.
+    """
     try:
         fields = json.loads(line, object_pairs_hook=unique_fields)
     except HistoryError:
         raise
     except (ValueError, RecursionError) as exc:
-        why = exc.msg if isinstance(exc, json.JSONDecodeError) else exc  # without places in what is one line
+        # omit the position: it is always line 1
+        why = exc.msg if isinstance(exc, json.JSONDecodeError) else exc
         raise HistoryError(f"not JSON: {why} (each line must be a whole JSON object)") from None
     if not isinstance(fields, dict):
         raise HistoryError(f"not a JSON object: {quoted(fields)}")
@@ -58,7 +67,11 @@ def from_json(line: str) -> Operation | FaultEvent:
 
 
 def unique_fields(fields: list[tuple[str, Any]]) -> dict[str, Any]:
-    """An object's fields; of two with one name JSON's own reader would take the last and say nothing."""
+    """Build a JSON object from its fields, as an ``object_pairs_hook`` that rejects duplicate names.
+
+    Raises:
+        HistoryError: A name occurs twice. By default, ``json`` would silently keep the last value.
+    """
     found = dict(fields)
     if len(found) < len(fields):
         (twice, _), *_ = Counter(name for name, _ in fields).most_common(1)
@@ -70,7 +83,7 @@ def _field(fields: dict[str, Any], name: str, *kinds: type) -> Any:
     if name not in fields:
         raise HistoryError(f'"{name}" is missing')
     value = fields[name]
-    if type(value) not in kinds:  # not isinstance: to Python, true is a whole number
+    if type(value) not in kinds:  # isinstance would accept a bool as an int
         wanted = " or ".join(_KINDS[kind] for kind in kinds)
         raise HistoryError(f'"{name}" must be {wanted}, not {quoted(value)}')
     return value

@@ -1,14 +1,18 @@
-"""When each operation can have taken effect: a linearization of one register, found and not only promised.
+"""This module constructs a linearization of one register, with a linearization point for each operation.
 
-app.checker.linearizability says that an order exists; here is one. In it the operations on a value stand
-together, the write first (see there for zones). Of two values A stands before B if A's first end comes
-before B's last beginning, for then some operation on A precedes one on B. Where zones don't contradict each
-other there is always a value that may come next: of those left, the one whose last beginning comes first, if
-that is not after the first of all first ends; else the one whose first end comes first. For if neither could
-come next, the latter would have to stand before another, and this other before it: a contradiction.
+app.checker.linearizability decides whether an order exists, and defines the terms zone, first end and last
+start. This module finds the order. If values repeat or the history has a violation, it uses the search in
+app.checker.configurations. Otherwise it sorts the zones, and lists each zone's write before its reads.
 
-Given the order, an operation can't take effect before anything that stands before it begins, nor after
-anything that stands after it has ended. Every moment between is as good, so they are spread out, to be seen.
+Zone A must come before zone B if A's first end is before B's last start. If no two zones contradict each
+other, one of the remaining zones can always come next. Take the zone with the earliest last start, if that
+time is not after the earliest first end. Otherwise take the zone with the earliest first end. If neither
+could come next, the second zone would have to come both before and after some other zone, which would be a
+contradiction.
+
+Given the order, an operation cannot take effect before an earlier operation is invoked, or after a later
+operation completes. Any time between these bounds is valid, so the points are spread out to be easy to
+see.
 """
 
 import math
@@ -27,19 +31,28 @@ from app.checker.wording import Wording
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """What an order explains of a register's history, and what it can't."""
+    """A linearization of one register's history, or of as much of the history as possible.
 
-    # In their order, with a moment between its two ends at which each can have taken effect; or none.
+    Attributes:
+        effects: The operations in linearization order, each with a time at which it can have taken effect.
+            It is empty if no order was found.
+        misfits: The operations that were left out because they fit into no order.
+        complaint: Why the history could not be fully ordered, or None if it is linearizable.
+    """
+
     effects: Mapping[Operation, int]
-    misfits: tuple[Operation, ...] = ()  # the reads that had to be left out, for no moment fits them
-    complaint: Verdict | None = None  # why not everything could be ordered
+    misfits: tuple[Operation, ...] = ()
+    complaint: Verdict | None = None
 
 
 def explain(operations: Sequence[Operation], say: Wording) -> Explanation:
-    """The order of one key's operations; where there is none, of all but the reads that spoil it.
+    """Return a linearization of one key. If none exists, order all operations except the misfits.
 
-    What was refused did not happen, an unknown write that nobody read need not have, and a read that returned
-    nothing tells nothing: these are left out. ``operations``: in the order of their invocation.
+    Refused operations, reads without a result, and unknown writes that the order does not need are left out.
+
+    Args:
+        operations: The operations on the key, in the order of their invocation.
+        say: Formats operations for the complaint's sentence.
     """
     complaint = not_linearizable(operations, say)
     if not complaint and all_new(operations):
@@ -56,20 +69,20 @@ def explain(operations: Sequence[Operation], say: Wording) -> Explanation:
 
 
 def _by_value(operations: Sequence[Operation]) -> list[Operation]:
-    """In an order that explains every read; there is one, and each value was written once."""
+    """Return a linearization of operations that are linearizable and write unique values."""
     zones = zones_of(RegisterHistory.of(operations))
-    there = [zone for zone in zones if zone.write.outcome == "ok" or zone.reads]
-    ordered = [operation for zone in sorted(there, key=_turn) for operation in (zone.write, *zone.reads)]
+    present = [zone for zone in zones if zone.write.outcome == "ok" or zone.reads]
+    ordered = [operation for zone in sorted(present, key=_turn) for operation in (zone.write, *zone.reads)]
     return [operation for operation in ordered if not is_initial(operation)]
 
 
 def _turn(zone: Zone) -> tuple[float, bool]:
-    """Its last beginning or its first end, whichever comes first; at one moment a beginning does."""
+    """Return the zone's sort key: the earlier of its last start and first end. A start wins a tie."""
     return min((zone.last.invoked_ns, False), (zone.first.ended_ns, True))
 
 
 def _spread(ordered: Sequence[Operation]) -> dict[Operation, int]:
-    """A moment for each, in this order."""
+    """Assign a linearization point to each operation, keeping the given order."""
     known = [operation.invoked_ns for operation in ordered]
     known += [int(operation.ended_ns) for operation in ordered if not math.isinf(operation.ended_ns)]
     end = max(known, default=0)
@@ -80,7 +93,7 @@ def _spread(ordered: Sequence[Operation]) -> dict[Operation, int]:
     now = 0
     for place, operation in enumerate(ordered):
         now = max(now, earliest[place]) if effects else earliest[place]
-        # Those behind it that may have to share the same time get their part of it.
+        # Leave a share of the interval for the following operations that may need it too.
         sharing = bisect_left(earliest, latest[place], lo=place) - place
         now += (latest[place] - now) // (1 + max(sharing, 1))
         effects[operation] = now

@@ -1,10 +1,10 @@
-"""One register as its history shows it: which value was whose, and which value is known to be older.
+"""This module indexes the history of one register by value, and finds impossible and stale reads.
 
-Written values are unique, so each read tells which write it read from. The value before any write is null,
-written by nobody before everything.
+Written values must be unique, so that each read identifies the write that it observed. The initial value
+is null, and a synthetic write stores it before all other operations.
 
-Of two values one is *older* if it was there before the other: an operation on it, its write or a read that
-returned it, had ended before the other's write began. That is all that a clock outside can prove.
+A value is *older* than another if an operation on it (its write, or a read that returned it) completed
+before the other value's write was invoked. The clients' clock can prove no other order between values.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -18,15 +18,25 @@ from app.checker.wording import Wording, quoted
 
 @dataclass(frozen=True, slots=True)
 class RegisterHistory:
-    """The operations on one key, in the order of their invocation."""
+    """The operations on one key, indexed by value.
 
-    sources: Mapping[Value, Operation]  # the write of each value, the initial one's too
-    reads: Sequence[Operation]  # that returned something
-    shown: Mapping[Value, Operation]  # of all operations on a value, which ended first
+    Attributes:
+        sources: The write of each value, including the synthetic write of the initial value.
+        reads: The successful reads, in the order of their invocation.
+        shown: For each value, the operation on that value that completed first.
+    """
+
+    sources: Mapping[Value, Operation]
+    reads: Sequence[Operation]
+    shown: Mapping[Value, Operation]
 
     @classmethod
     def of(cls, operations: Sequence[Operation]) -> Self:
-        """HistoryError if a value was written twice."""
+        """Index the operations on one key, which must be in the order of their invocation.
+
+        Raises:
+            HistoryError: A value was written twice, or an operation is a compare-and-set.
+        """
         sources = sources_of(operations)
         reads = answered_reads(operations)
         shown = dict(sources)
@@ -36,49 +46,61 @@ class RegisterHistory:
         return cls(sources, reads, shown)
 
     def older(self, one: Value, other: Value) -> bool:
-        """Whether the clock proves that the one value was there before the other."""
+        """Return whether the times prove that the value ``one`` is older than the value ``other``."""
         return self.shown[one].precedes(self.sources[other])
 
     def evidence(self) -> Iterator[Operation]:
-        """Of each write that took effect for certain: its acknowledgement, or else the first to read it."""
+        """Yield one operation for each write that certainly took effect.
+
+        It is the write itself if that was acknowledged, and otherwise the first completed read of its value.
+        """
         for value, write in self.sources.items():
             seen = write if write.outcome == "ok" else self.shown[value]
             if value is not None and seen.outcome == "ok":
                 yield seen
 
     def stale(self, read: Operation, seen: Operation) -> "StaleRead":
-        """A read of a value that is older than the one that was seen, with the plainest evidence."""
+        """Describe ``read`` as stale, given the operation ``seen`` on a newer value. Prefer writes as
+        evidence.
+        """
         newer = self.sources[seen.value]
         written = self.sources[read.value]
         return StaleRead(written if written.precedes(newer) else self.shown[read.value], newer, seen, read)
 
     def impossible_reads(self, say: Wording) -> Iterator[Verdict]:
-        """The reads that break every promise for which the clock counts."""
+        """Yield a violation for each read that no real-time model allows. See :func:`impossible_read`."""
         for read in self.reads:
             if impossible := impossible_read(read, self.sources.get(read.value), say):
                 yield impossible
 
 
 def all_new(operations: Sequence[Operation]) -> bool:
-    """Whether no value was written twice, nor compared: then each read tells which write it read from."""
+    """Return whether all written values are unique and not null, and no operation is a compare-and-set.
+
+    In that case each read identifies the write that it observed.
+    """
     written = [write.value for write in writes(operations, "ok", "unknown")]
     return len({None, *written}) > len(written) and not any(map(compares, operations))
 
 
 def compares(one: Operation) -> bool:
+    """Return whether an operation is a compare-and-set, whether or not its comparison matched."""
     return one.op in ("cas", "miss")
 
 
 def sources_of(operations: Sequence[Operation]) -> dict[Value, Operation]:
-    """The write of each value, that of the initial value too. HistoryError if a value was written twice.
+    """Return the write of each value of one key, including a synthetic write of the initial value.
 
-    A refused write didn't happen: its value may be written again, and then that write counts.
+    A refused write did not happen, so its value may be written again. The write that was not refused counts.
+
+    Raises:
+        HistoryError: A value was written twice, null was written, or an operation is a compare-and-set.
     """
     if any(map(compares, operations)):
         raise HistoryError("values are compared: nobody can say for certain which write was read")
-    dawn = operations[0].invoked_ns - 1
+    start_ns = operations[0].invoked_ns - 1
     sources: dict[Value, Operation] = {write.value: write for write in writes(operations, "refused")}
-    sources[None] = Operation("nobody", "write", operations[0].key, None, dawn, dawn, "ok")
+    sources[None] = Operation("nobody", "write", operations[0].key, None, start_ns, start_ns, "ok")
     for write in writes(operations, "ok", "unknown"):
         if write.value in sources and sources[write.value].outcome != "refused":
             what = f"the write of {quoted(write.value)} to {quoted(write.key)} by {write.process}"
@@ -88,9 +110,13 @@ def sources_of(operations: Sequence[Operation]) -> dict[Value, Operation]:
 
 
 def one_at_a_time(operations: Iterable[Operation]) -> None:
-    """HistoryError if a process did two things at once: then nobody can tell which came first.
+    """Check that no process has overlapping operations, whose program order would be undefined.
 
-    Nothing comes after an unknown write: its process went on while it was under way.
+    A write with an unknown outcome may overlap later operations, because its process continued without
+    waiting for it.
+
+    Raises:
+        HistoryError: An operation began before its process's previous operation ended, or at the same time.
     """
     latest: dict[str, Operation] = {}
     for operation in effective(operations):
@@ -107,11 +133,18 @@ def one_at_a_time(operations: Iterable[Operation]) -> None:
 
 
 def is_initial(operation: Operation) -> bool:
+    """Return whether an operation is the synthetic write of the initial value, null."""
     return operation.op == "write" and operation.value is None
 
 
 def unwritten_read(read: Operation, source: Operation | None, say: Wording) -> Verdict | None:
-    """What no order of the operations could explain: a read of what nobody wrote."""
+    """Return a violation if a read returned a value that was never written or whose write was refused.
+
+    Args:
+        read: A successful read.
+        source: The write of the value that was read, or None if there is no such write.
+        say: Formats operations for the verdict's sentence.
+    """
     if source is None:
         remedy = "" if read.value else " (where nothing is written yet, a read returns None)"
         return violated(f"{say.began(read)}, which nobody ever wrote{remedy}", read)
@@ -122,7 +155,7 @@ def unwritten_read(read: Operation, source: Operation | None, say: Wording) -> V
 
 
 def unwritten_reads(operations: Iterable[Operation], say: Wording) -> Iterator[Verdict]:
-    """The reads, of whatever keys, that break every promise at all."""
+    """Yield a violation for each read, of any key, of an unwritten value. No model allows such a read."""
     history = History.of(operations)
     sources = {key: sources_of(group) for key, group in history.by_key().items()}
     for read in answered_reads(history.operations):
@@ -131,7 +164,10 @@ def unwritten_reads(operations: Iterable[Operation], say: Wording) -> Iterator[V
 
 
 def impossible_read(read: Operation, source: Operation | None, say: Wording) -> Verdict | None:
-    """The same, or a read of what was written only later: impossible wherever the clock counts."""
+    """Return a violation as :func:`unwritten_read` does, or if the read completed before its write began.
+
+    No model that respects real time allows such a read.
+    """
     if source is not None and source.outcome != "refused" and read.precedes(source):
         return violated(f"{say.had_ended(read)} before {say.began(source)}", read, source)
     return unwritten_read(read, source, say)
@@ -139,26 +175,37 @@ def impossible_read(read: Operation, source: Operation | None, say: Wording) -> 
 
 @dataclass(frozen=True, slots=True)
 class StaleRead:
-    """A read of an older value after a newer one was there, and why the one is older than the other."""
+    """A violation in which a read returned an old value after a newer value was in place.
 
-    older: Operation  # ended
-    newer: Operation  # before this began,
-    seen: Operation  # and this, of the newer value too, ended
-    read: Operation  # before the older value was read
+    Attributes:
+        older: An operation on the old value that completed before ``newer`` was invoked.
+        newer: The write of the newer value.
+        seen: An operation on the newer value that completed before ``read`` was invoked.
+        read: The stale read of the old value.
+    """
+
+    older: Operation
+    newer: Operation
+    seen: Operation
+    read: Operation
 
     @property
     def witness(self) -> tuple[Operation, ...]:
-        """Before the initial value there was nothing, so that it's older needs no evidence."""
+        """The operations that prove the violation. The initial value needs no proof that it is older."""
         operations = {self.seen, self.read}
         if not is_initial(self.older):
             operations |= {self.older, self.newer}
         return tuple(sorted(operations, key=lambda operation: operation.invoked_ns))
 
     def effort(self) -> tuple[bool, int, int]:
-        """What it takes to follow: easiest with a completed write as evidence, few operations, early ones."""
+        """Return a sort key that is lower for violations that are easier to follow.
+
+        It prefers a completed write as evidence, then fewer operations, then an earlier read.
+        """
         return self.seen.op == "read", len(self.witness), self.read.invoked_ns
 
     def verdict(self, say: Wording) -> Verdict:
+        """Return the verdict that describes this violation."""
         value = quoted(self.read.value)
         if is_initial(self.older):
             why = f"{value} is the value before any write"
@@ -168,16 +215,22 @@ class StaleRead:
 
 
 def recent(operations: Sequence[Operation], most: int) -> list[Operation]:
-    """The last ``most`` operations on one register, in order, and those that they can't be judged without.
+    """Return the last ``most`` operations on one register, and the earlier ones needed to check them.
 
-    A part of a linearizable history is linearizable if it has the write of every value that is read in it.
-    So this part begins with a completed write. What had ended before that began is left out, but for the
-    writes of values that are still read: whoever reads another of those values later is rightly convicted.
+    A part of a linearizable history is linearizable if it contains the write of every value that it reads.
+    The part starts at the last successful write before the last ``most`` operations. Operations that
+    completed before that write was invoked are dropped, except for the writes of values that the part
+    still reads. All dropped values have been overwritten, so a later read of one of them is a real
+    violation.
     """
-    turns = writes(operations[:-most], "ok")
-    if not turns:
+    earlier_writes = writes(operations[:-most], "ok")
+    if not earlier_writes:
         return list(operations)
-    kept = [operation for operation in operations if not operation.precedes(turns[-1])]
-    read = {one.value for one in answered_reads(kept)}
-    sources = [one for one in writes(operations) if one.precedes(turns[-1]) and one.value in read]
+    kept = [operation for operation in operations if not operation.precedes(earlier_writes[-1])]
+    values_read = {operation.value for operation in answered_reads(kept)}
+    sources = [
+        operation
+        for operation in writes(operations)
+        if operation.precedes(earlier_writes[-1]) and operation.value in values_read
+    ]
     return [*sources, *kept]

@@ -1,8 +1,9 @@
-"""What replicas of a configuration promise, judged by the versions that they name, once they have settled.
+"""This module checks the replicas of an eventually consistent configuration, using their reported versions.
 
-A replica tells with each value which version it is, so its own word convicts it. If somebody read after the
-replicas had settled, what they held last is what they ended with. Else app.checker.guarantees judges, by
-values and by the clock alone.
+Each replica reports a version with every value, so its own reads show whether it went back in time. The
+checks assume that the history ends with reads taken after the replicas settled, and treat each replica's
+last read as its final state. For other histories use app.checker.guarantees, which needs only values and
+times.
 """
 
 from bisect import bisect_right
@@ -16,18 +17,19 @@ from app.checker.wording import Wording, counted, quoted
 
 
 def monotonic_reads(history: History) -> Verdict:
-    """Whether what a process reads never goes back in time.
+    """Check that no process reads an older version of a key after a newer one.
 
     "Successive reads reflect a non-decreasing set of writes" (Terry et al., PDIS 1994, "Monotonic Reads").
-    The version that a read returns stands for that set: from one read of a process to its next read of the
-    same key it never decreases. A read of null without a version saw no write at all.
+    The version that a read returns represents that set, so it must not decrease between a process's reads
+    of one key. A read of null without a version has seen no write. Any other read without a version makes
+    the result inconclusive.
     """
     say = Wording(history.start_ns)
     sessions: dict[tuple[str, str], list[Operation]] = {}
-    ageless = None
+    unversioned = None
     for read in answered_reads(history.operations):
         if read.version is None and read.value is not None:
-            ageless = ageless or read
+            unversioned = unversioned or read
             continue
         sessions.setdefault((read.process, read.key), []).append(read)
     steps = [step for reads in sessions.values() for step in pairwise(reads)]
@@ -35,8 +37,8 @@ def monotonic_reads(history: History) -> Verdict:
         if earlier.version and (later.version is None or later.version < earlier.version):
             older = f"{say.began(later)}, an older version of {quoted(later.key)}"
             return violated(f"{older}, although {say.had_ended(earlier)}", earlier, later)
-    if ageless:
-        return Verdict("in doubt", f"{say.began(ageless)} without a version, so nobody can tell its age")
+    if unversioned:
+        return Verdict("in doubt", f"{say.began(unversioned)} without a version, so nobody can tell its age")
     if not steps:
         return Verdict("in doubt", "no process read the same key twice")
     size = counted(len(steps), "step")
@@ -44,12 +46,13 @@ def monotonic_reads(history: History) -> Verdict:
 
 
 def converged(history: History) -> Verdict:
-    """Whether all replicas ended with the same value, that of a last write.
+    """Check that all replicas ended with the same value, and that it is the value of a last write.
 
-    Eventual consistency: every update reaches every replica in the end, and replicas that have delivered the
-    same updates come to the same state (Shapiro et al., SSS 2011, section 2; among the other models: Viotti &
-    Vukolić, ACM Computing Surveys 2016, section 3.2). "In the end" is no moment of a clock, so the history
-    must have gone quiet: what counts is what each process read last, after the last acknowledged write.
+    Under eventual consistency, every update eventually reaches every replica, and replicas that have
+    received the same updates have the same state (Shapiro et al., SSS 2011, section 2; for a comparison
+    with other models, Viotti & Vukolić, ACM Computing Surveys 2016, section 3.2). "Eventually" sets no
+    deadline, so the run must have settled before it ends. The check uses each process's last read, which
+    must begin after the last acknowledged write.
     """
     say = Wording(history.start_ns)
     groups = history.by_key()
@@ -61,30 +64,30 @@ def converged(history: History) -> Verdict:
 
 
 def _divergences(operations: Sequence[Operation], say: Wording) -> Iterator[Verdict]:
-    """The ways in which the processes that read one key did not end with its last value."""
+    """Yield the evidence that the readers of one key did not all end with its last value."""
     key = quoted(operations[0].key)
-    ends = list({read.process: read for read in answered_reads(operations)}.values())
-    if not ends:
+    last_reads = list({read.process: read for read in answered_reads(operations)}.values())
+    if not last_reads:
         yield Verdict("in doubt", f"nobody read {key}")
         return
     acknowledged = max(writes(operations, "ok"), key=lambda write: write.ended_ns, default=None)
-    for end in ends:
-        if acknowledged and not acknowledged.precedes(end):
-            never = f"{end.process} never read {key} after {say.had_ended(acknowledged)}"
-            yield violated(f"{never}: it did not converge", acknowledged, end)
-    for one, other in pairwise(ends):
-        if one.value != other.value:
-            apart = f"{quoted(one.value)}, but {other.process} with {quoted(other.value)}"
-            yield violated(f"{one.process} ended {key} with {apart}", one, other)
-    yield from _losses(operations, ends[0], say)
+    for last_read in last_reads:
+        if acknowledged and not acknowledged.precedes(last_read):
+            never = f"{last_read.process} never read {key} after {say.had_ended(acknowledged)}"
+            yield violated(f"{never}: it did not converge", acknowledged, last_read)
+    for first, second in pairwise(last_reads):
+        if first.value != second.value:
+            apart = f"{quoted(first.value)}, but {second.process} with {quoted(second.value)}"
+            yield violated(f"{first.process} ended {key} with {apart}", first, second)
+    yield from _losses(operations, last_reads[0], say)
 
 
 def _losses(operations: Sequence[Operation], end: Operation, say: Wording) -> Iterator[Verdict]:
-    """The ways in which the value that one key ended with is not that of a last write.
+    """Yield the evidence that the final value, which the read ``end`` returned, is not that of a last write.
 
-    A last write is one that had not ended when an acknowledged write began: of concurrent writes any may win,
-    unless the versions tell which came last.
-    A value that was read has been written, even if its writer got no answer.
+    A write is a last write if no other acknowledged write began after it completed. Any one of several
+    concurrent writes may win, unless their versions order them. A read of a value proves that its write
+    took effect, even if the writer received no response.
     """
     sources = [write for write in writes(operations, "ok", "unknown") if write.value == end.value]
     refused = [write for write in writes(operations, "refused") if write.value == end.value]
@@ -93,30 +96,35 @@ def _losses(operations: Sequence[Operation], end: Operation, say: Wording) -> It
         yield impossible
         return
     known = [read for read in answered_reads(operations) if read.value == end.value]
-    shown = [min(sources + known, key=lambda one: one.ended_ns)] if len(sources) == 1 else sources
+    shown = [min(sources + known, key=lambda operation: operation.ended_ns)] if len(sources) == 1 else sources
     for lost in reversed(writes(operations, "ok")):
         if lost not in sources and all(
-            one.precedes(lost) or (one.version and lost.version and one.version < lost.version)
-            for one in shown
+            operation.precedes(lost)
+            or (operation.version and lost.version and operation.version < lost.version)
+            for operation in shown
         ):
             yield violated(f"{_told(lost, say)}, but every replica ended with {quoted(end.value)}", lost, end)
 
 
 def undone(history: History) -> Iterator[Verdict]:
-    """The reads of what an acknowledged write had replaced, in a version that is newer than this write.
+    """Yield a violation for each read in which an overwritten value has come back.
 
-    So somebody has put back what he had read before, and an update is lost, whatever was written since.
+    Such a read returns a value that an acknowledged write replaced, with a version at least as new as that
+    write's. It shows that a writer put back data that it had read earlier. The update was lost, even if
+    later writes hide the loss.
     """
     say = Wording(history.start_ns)
     for operations in history.by_key().values():
         written = {write.version: write for write in writes(operations, "ok") if write.version}
         order = sorted(written)
-        since: dict[Value, Version] = {None: (-1, "")} | {written[at].value: at for at in order}
+        since: dict[Value, Version] = {None: (-1, "")} | {
+            written[version].value: version for version in order
+        }
         for doubtful in writes(operations, "unknown"):
             since.pop(doubtful.value, None)
         for read in answered_reads(operations):
             if read.version and read.value in since:
-                after, until = (bisect_right(order, at) for at in (since[read.value], read.version))
+                after, until = (bisect_right(order, version) for version in (since[read.value], read.version))
                 if after < until and (lost := written[order[after]]).precedes(read):
                     back = f"yet {say.began(read)}: an older value is back"
                     yield violated(f"{_told(lost, say)}, {back}", lost, read)

@@ -1,7 +1,7 @@
-"""Operations in sentences that a class can follow on a projector.
+"""This module formats operations as sentences that a class can follow on a projector.
 
-Times are seconds from the start of the history. An operation that comes first is told with the moment of its
-end, one that comes after it with the moment of its beginning: so the two times prove the order.
+Times are in seconds from the start of the history. When one operation precedes another, a sentence gives
+the completion time of the first and the invocation time of the second, so the two times prove the order.
 """
 
 import json
@@ -11,61 +11,67 @@ from dataclasses import dataclass
 
 from app.checker.history import Operation, Value
 
-# What holds of a linearizable register. Not "the newest completed write": a read may also return one that was
-# never answered.
+# The sentence for a linearizable register. "The newest completed write" would be wrong, because a read may
+# also return a write that was never acknowledged.
 ONE_COPY = "the answers are those of a single copy"
 _LONGEST = 40
 _MAX_LISTED_VALUES = 10
-_TELLABLE = 12  # operations: no one follows a longer story
+_TELLABLE = 12  # more operations than this are counted instead of listed
 
 
 def quoted(value: object) -> str:
-    """A key, a value or whatever else JSON can write, shortened in the middle if it's long."""
+    """Return a key or value as JSON text, shortened in the middle if it is long."""
     text = json.dumps(value, ensure_ascii=False)
     return text if len(text) <= _LONGEST else f"{text[: _LONGEST // 2]}…{text[-_LONGEST // 4 :]}"
 
 
 def counted(number: int, noun: str) -> str:
+    """Return a number with its noun in the singular or plural, such as "1 read" or "2 reads"."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def one_copy(operations: int, more: str = "") -> str:
-    """The verdict on a register that is linearizable."""
+    """Return the sentence for a linearizable history of this many operations, with ``more`` as a remark."""
     return f"{ONE_COPY} ({counted(operations, 'operation')}, linearizable{more})"
 
 
 def by_number(name: str) -> list[tuple[int, str]]:
-    """To sort names: client-2 before client-10."""
+    """Return a natural sort key for a name, so that "client-2" sorts before "client-10"."""
     return [(int(part) if part.isdecimal() else -1, part) for part in re.split(r"(\d{1,18})", name)]
 
 
 @dataclass(frozen=True, slots=True)
 class Wording:
-    """Tells of operations, counting the time from `start_ns`."""
+    """Formats operations as phrases for a verdict's sentence.
+
+    Attributes:
+        start_ns: The time that is printed as 0 s, normally ``History.start_ns``.
+    """
 
     start_ns: int
 
     def at(self, moment_ns: float) -> str:
+        """Return a time as a phrase, such as "at 0.457 s"."""
         return f"at {(moment_ns - self.start_ns) / 1e9:.3f} s"
 
     def began(self, operation: Operation) -> str:
-        """The operation as something that began."""
+        """Describe an operation with its invocation time: 'client-1 read "a" at 0.653 s'."""
         did = "read" if operation.op == "read" else "began to write"
         return f"{operation.process} {did} {quoted(operation.value)} {self.at(operation.invoked_ns)}"
 
     def had_ended(self, operation: Operation) -> str:
-        """The operation as something that had ended before something else began."""
+        """Describe an operation with its completion time: 'client-1 had already read "a" at 0.457 s'."""
         moment = self.at(operation.ended_ns)
         if operation.op == "read":
             return f"{operation.process} had already read {quoted(operation.value)} {moment}"
         return f"{operation.process}'s write of {quoted(operation.value)} had been completed {moment}"
 
     def was_told(self, operation: Operation) -> str:
-        """The moment at which its caller heard the answer."""
+        """Describe when the client received the response: "client-1 was told at 0.457 s"."""
         return f"{operation.process} was told {self.at(operation.ended_ns)}"
 
     def lasted(self, operation: Operation) -> str:
-        """The operation with both of its ends, which say what comes before what."""
+        """Describe an operation with both its invocation and completion times, as far as they are known."""
         what, began = quoted(operation.value), (operation.invoked_ns - self.start_ns) / 1e9
         if operation.op == "cas":
             what += f" over {quoted(operation.expected)}"
@@ -96,17 +102,24 @@ class Wording:
         )
 
     def told(self, operations: Iterable[Operation]) -> str:
-        """Operations as the textbooks draw them, process by process; first comes who did the last of them."""
+        """Describe operations process by process, as textbooks draw them. A long list is only counted.
+
+        The process that performed the last operation comes first.
+        """
         operations = list(operations)
         if len(operations) > _TELLABLE:
             return counted(len(operations), "operation")
-        many = len({operation.key for operation in operations}) > 1
+        several_keys = len({operation.key for operation in operations}) > 1
         lanes: dict[str, list[str]] = {}
         for operation in operations:
-            lane = lanes.pop(operation.process, [])  # and put last
+            lane = lanes.pop(operation.process, [])  # reinserted below, which moves it to the end
             did = "read" if operation.op == "read" else "wrote"
-            what = f"{quoted(operation.key)} = {quoted(operation.value)}" if many else quoted(operation.value)
+            what = (
+                f"{quoted(operation.key)} = {quoted(operation.value)}"
+                if several_keys
+                else quoted(operation.value)
+            )
             lanes[operation.process] = [*lane, f"{did} {what} {self.at(operation.invoked_ns)}"]
-        stories = [f"{process} {', then '.join(deeds)}" for process, deeds in reversed(lanes.items())]
-        first, *others = stories
+        clauses = [f"{process} {', then '.join(phrases)}" for process, phrases in reversed(lanes.items())]
+        first, *others = clauses
         return f"{first}, although {', and '.join(others)}" if others else first

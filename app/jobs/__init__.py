@@ -1,25 +1,32 @@
-"""The jobs: one file each, found by name, imported when first used."""
+"""This package contains the MapReduce jobs. Each job is one module, which is imported on first use.
+
+To write a job, see :class:`app.jobs.job.Job`.
+"""
 
 import importlib
 import pkgutil
 
 from app.jobs.job import Job
 
-# What this folder holds beside jobs.
+# The modules of this package that are not jobs.
 _NOT_JOBS = {"__main__", "calls", "files", "frames", "job", "on_dask", "pictures"}
 
 DEFAULT = "equalize"
 
 
 def names() -> list[str]:
-    """Every job that there is, by name."""
-    return sorted(found.name for found in pkgutil.iter_modules(__path__) if found.name not in _NOT_JOBS)
+    """Return the names of all jobs, sorted."""
+    return sorted(module.name for module in pkgutil.iter_modules(__path__) if module.name not in _NOT_JOBS)
 
 
 def find(name: str) -> Job:
-    """The job called ``name``. Raises KeyError with the names that there are."""
+    """Import the job with this name and return its instance.
+
+    Raises:
+        KeyError: There is no such job. The message lists the jobs that exist.
+    """
     if name not in names():
         raise KeyError(f"there is no job {name!r}: there are {', '.join(names())}")
     job: Job = importlib.import_module(f"{__name__}.{name}").JOB
-    type(job).name = name  # also where its class stands in a file beside
+    type(job).name = name  # the class may be defined in another module
     return job

@@ -1,14 +1,17 @@
-"""The process that computes for a worker: ``python -m app.jobs SOCKET MEMORY_BYTES [FOLDER...]``.
+"""This is the job process, which runs the code of jobs on behalf of a worker.
 
-It alone imports numpy and Pillow, and runs jobs' code: that may crash, hang, print, or take all memory, and
-the worker, which keeps the session, goes on. It is no sandbox: a job has this user's rights.
+    python -m app.jobs SOCKET MEMORY_BYTES [FOLDER...]
+
+A job's code may crash, hang, print or exhaust memory. It runs in this separate process so that the worker
+survives and keeps its ZooKeeper session. The worker itself does not import numpy or Pillow. The process is
+not a sandbox: a job has all the rights of the current user.
 
 Args:
-    SOCKET: the descriptor of its end of the line to the worker.
-    MEMORY_BYTES: what it may take. The limit is on data (``RLIMIT_DATA``: heap, and private memory that can
-        be written), which no system can take back. One on addresses would count mapped arrays as well, which
-        are only the page cache's, and libraries.
-    FOLDER: where jobs are, beside this package.
+    SOCKET: The file descriptor of the socket that is connected to the worker.
+    MEMORY_BYTES: The memory limit. It applies to data (``RLIMIT_DATA``: the heap and private writable
+        memory), which the system cannot reclaim. A limit on address space would also count libraries and
+        mapped arrays, which only occupy the page cache.
+    FOLDER: An additional directory that contains jobs.
 """
 
 import contextlib
@@ -26,51 +29,56 @@ from app.jobs import calls, frames
 
 _CALLS = (calls.Check, calls.Cut, calls.Map, calls.Reduce, calls.Finish, calls.Preview)
 _KINDS: dict[str, type[calls.Call[Any]]] = {kind.__name__: kind for kind in _CALLS}
-# Below the worker, which answers probes and keeps a session: those take little, and must have it at once.
+# Run at a lower priority than the worker. Its probe responses and session heartbeats need little CPU time,
+# but must not be delayed.
 _NICE = 10
-# A process that still holds so much when a call has ended is renewed: nothing else gives all of it back.
+# The process is replaced if it holds more than this after a call. Only an exit frees all its memory.
 _MOST_HELD_BYTES = 128 << 20
 _PR_SET_PDEATHSIG = 1
 
 
 def main(arguments: list[str]) -> int:
+    """Serve calls until the worker disconnects or the process must be replaced. Return the exit status."""
     descriptor, memory_bytes, *folders = arguments
     _bind_to_the_worker()
     _limit(int(memory_bytes))
     jobs.__path__.extend(folders)
-    jobs.find(jobs.DEFAULT)  # its imports take longer than most calls
-    with socket.socket(fileno=int(descriptor)) as line, contextlib.suppress(EOFError, ConnectionError):
-        while _serve(line):
+    jobs.find(jobs.DEFAULT)  # preload: its imports take longer than most calls
+    with socket.socket(fileno=int(descriptor)) as connection, contextlib.suppress(EOFError, ConnectionError):
+        while _serve(connection):
             pass
     return 0
 
 
-def _serve(line: socket.socket) -> bool:
-    """One call. False: this process has had its day."""
-    with frames.received(line, frames.MOST_CALL_BYTES) as (asked, file):
-        token = asked[: frames.TOKEN_BYTES]
-        kind, _, described = asked[frames.TOKEN_BYTES :].partition(b"\n")
-        call = _KINDS[kind.decode()].model_validate_json(described)
+def _serve(connection: socket.socket) -> bool:
+    """Serve one call. Return False if the process should exit because of its memory use."""
+    with frames.received(connection, frames.MOST_CALL_BYTES) as (request, file):
+        token = request[: frames.TOKEN_BYTES]
+        kind, _, call_json = request[frames.TOKEN_BYTES :].partition(b"\n")
+        call = _KINDS[kind.decode()].model_validate_json(call_json)
         try:
-            said = calls.performed(call, file)
+            response = calls.performed(call, file)
         except MemoryError:
-            said = b""
-    fate = frames.HAS_GROWN if _held_bytes() > _MOST_HELD_BYTES else frames.GOES_ON
-    frames.send(line, token + (fate if said else frames.RAN_OUT) + said)
-    return bool(said) and fate == frames.GOES_ON
+            response = b""
+    status = frames.HAS_GROWN if _held_bytes() > _MOST_HELD_BYTES else frames.GOES_ON
+    frames.send(connection, token + (status if response else frames.RAN_OUT) + response)
+    return bool(response) and status == frames.GOES_ON
 
 
 def _limit(memory_bytes: int) -> None:
-    """Before numpy is imported, whose threads would take theirs first."""
-    with contextlib.suppress(ValueError, OSError):  # a system that knows no such limit, or has a lower one
+    """Set the resource limits. Call this before importing numpy, whose threads allocate memory at once."""
+    with contextlib.suppress(ValueError, OSError):  # the system has no such limit, or a lower one
         resource.setrlimit(resource.RLIMIT_DATA, (memory_bytes, memory_bytes))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    with contextlib.suppress(OSError):  # should the container's memory be too small: then us, not the worker
+    with contextlib.suppress(OSError):  # out of memory, Linux should kill this process, not the worker
         Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
 
 
 def _bind_to_the_worker() -> None:
-    """Stand behind it, and die with it; elsewhere than on Linux that waits for the call's end."""
+    """Lower this process's priority, and make it exit when the worker dies.
+
+    Only Linux kills the process immediately. On other systems it exits after the current call.
+    """
     parent = os.getppid()
     os.nice(_NICE)
     signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -81,7 +89,7 @@ def _bind_to_the_worker() -> None:
 
 
 def _held_bytes() -> int:
-    """The memory that is this process' own now; 0 where that can't be told."""
+    """Return the resident anonymous memory of this process, or 0 if the system does not report it."""
     with contextlib.suppress(OSError):
         for line in Path("/proc/self/status").read_text(encoding="ascii").splitlines():
             if line.startswith("RssAnon:"):

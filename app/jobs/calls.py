@@ -1,8 +1,8 @@
-"""The calls of a job's code, as values: what is asked, what is answered, and how each ends, as JSON.
+"""This module represents calls of a job's methods, and their outcomes, as values that serialize to JSON.
 
-A worker makes them; who computes (a process of its own, or in a simulation the worker's) performs them. What
-is large stays in files, and travels by name. Nothing that a job's code has made is believed: an answer is
-read by its schema.
+A worker creates a call, and the job process performs it. In a simulation, the worker's own process
+performs it. Large data stays in files, and calls refer to those files by name. The output of a job's code
+is not trusted, so every response is validated against its schema.
 """
 
 import errno
@@ -23,46 +23,60 @@ from app.jobs.job import MOST_PIECES, Buffer, Job, Unusable
 
 log = logging.getLogger(__name__)
 
-_MOST_LETTERS = 300  # of what a job's code has raised, or why it refuses: one sentence, for people
-_MOST_FRAMES, _MOST_TRACE = 8, 4_000  # of its traceback, for the log: the last frames are the job's
-# What a machine lacks for a while, or a volume that is away for one; and one that is closed.
+_MOST_LETTERS = 300  # the length limit of an error message or a rejection
+_MOST_FRAMES, _MOST_TRACE = 8, 4_000  # limits for a logged traceback; its last frames are the job's
+# Errors that may be temporary: a resource is exhausted, or a volume is unavailable.
 _LACKS = {
     errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.ESTALE, errno.ETIMEDOUT, errno.ENOTCONN, errno.ENFILE,
     errno.ENOMEM, errno.EAGAIN,
 }  # fmt: skip
+# Errors that mean that access to a file is denied.
 _CLOSED = {errno.EROFS, errno.EACCES, errno.EPERM}
 
-# As in a record of the job: a phase is part of a path and of a file's name.
+# A phase name becomes part of a znode path and of a file name. The job's record has the same rule.
 Phase = Annotated[str, Field(pattern=r"^[A-Za-z0-9_][A-Za-z0-9_-]{0,49}$")]
 Crc32 = Annotated[int, Field(ge=0, lt=1 << 32)]
 Extension = Annotated[str, Field(pattern=r"^(\.[a-z0-9]{1,5})?$")]
 
 
 class Raised(Exception):
-    """A job's code has raised, or broken what it must keep; the message says what, in one line."""
+    """A job's code raised an exception or broke the contract of :class:`Job`. The message is one line."""
 
 
 class Lost(Raised):
-    """The process that computed a call is gone, and its result with it; the message says why."""
+    """The job process ended before it returned a result. The message says why."""
 
 
 class _Value(BaseModel, frozen=True, extra="forbid"):
-    """What crosses the line."""
+    """An immutable message between the worker and the job process."""
 
 
 class Cutting(_Value):
-    """What ``check`` and ``split`` gave."""
+    """The validated result of a job's ``check`` and ``split``.
+
+    Attributes:
+        extension: The extension of the output file.
+        phases: The names of the job's map phases.
+        pieces: The offset, length and CRC-32 of each piece.
+        about: The metadata for the job's other methods.
+        in_source: Whether the pieces are ranges of the source file instead of the array file.
+    """
 
     extension: Extension
     phases: tuple[Phase, ...] = Field(min_length=1, max_length=20)
-    # Offset, length, crc32.
     pieces: list[tuple[NonNegativeInt, NonNegativeInt, Crc32]] = Field(min_length=1, max_length=MOST_PIECES)
     about: dict[str, JsonValue]
     in_source: bool
 
 
 class Made(_Value):
-    """A value that was computed: here in base64, or in the file that was named."""
+    """The result of ``map`` or ``reduce``.
+
+    Attributes:
+        size: The length of the result in bytes.
+        crc32: The checksum of the result.
+        inline: The result in base64, or None if it was written to the call's ``out`` file.
+    """
 
     size: int = Field(ge=0)
     crc32: int
@@ -73,20 +87,36 @@ Answer = TypeVar("Answer")
 
 
 class Call(_Value, Generic[Answer]):
-    """One call of a job's code."""
+    """A request to run a method of a job. Each subclass holds the arguments of one kind of call.
+
+    Attributes:
+        answers: The schema of the response.
+        job: The name of the job.
+        code: The version of the job's code that must run the call (see app.mapreduce.job_code). If it is
+            empty, any version may run the call.
+    """
 
     answers: ClassVar[TypeAdapter[Any]]
 
     job: str
-    code: str = ""  # by which it is to be computed (app.mapreduce.job_code); if empty, by whatever there is
+    code: str = ""
 
     def perform(self, job: Job, file: IO[bytes] | None) -> Answer:
-        """Compute it, here and now. Raises what the job's code raises, Damaged, or OSError."""
+        """Run the call in this process and return its result. Exceptions from the job's code propagate.
+
+        Args:
+            job: The job whose method is called.
+            file: The open file that was sent with the call. Only :class:`Preview` uses it.
+
+        Raises:
+            Damaged: An input of the call is missing or fails its checksum.
+            OSError: A file cannot be read or written.
+        """
         raise NotImplementedError
 
 
 class Cut(Call[Cutting]):
-    """Check and split ``source``; ``array`` is a new file for what ``split`` writes."""
+    """A call of ``check`` and ``split`` on ``source``. ``array`` is a new file that ``split`` may write."""
 
     answers = TypeAdapter(Cutting)
 
@@ -101,7 +131,7 @@ class Cut(Call[Cutting]):
         if not (split.in_source or self.array.is_file()):
             raise ValueError("split has written no array: if tasks read the upload, say in_source=True")
         pieces = [(piece.offset, piece.length, piece.crc32) for piece in split.pieces]
-        for offset, size, crc32 in pieces[-1:]:  # all would take long, and most mistakes change the last
+        for offset, size, crc32 in pieces[-1:]:  # checking all is slow, and most bugs affect the last
             cut = self.source if split.in_source else self.array
             try:
                 Slice(size=size, crc32=crc32, file=cut, offset=offset).read()
@@ -117,7 +147,7 @@ class Cut(Call[Cutting]):
 
 
 class Check(Call[None]):
-    """Whether the job takes ``source``, as far as its beginning tells: that takes a moment."""
+    """A call of ``check``, which quickly decides from the start of ``source`` whether the job accepts it."""
 
     answers = TypeAdapter(None)
 
@@ -128,7 +158,10 @@ class Check(Call[None]):
 
 
 class Map(Call[Made]):
-    """One task. Its result is answered if it has at most ``most_inline`` bytes, else it is ``out``."""
+    """A call of ``map`` for one piece in one phase.
+
+    A result of at most ``most_inline`` bytes is returned in the response. A larger one is written to ``out``.
+    """
 
     answers = TypeAdapter(Made)
 
@@ -141,12 +174,12 @@ class Map(Call[Made]):
 
     def perform(self, job: Job, file: IO[bytes] | None) -> Made:
         given = self.given.read()
-        made = job.map(self.phase, self.piece.read(0), given, self.about)
-        return _kept(made, self.out, self.most_inline)
+        result = job.map(self.phase, self.piece.read(0), given, self.about)
+        return _kept(result, self.out, self.most_inline)
 
 
 class Reduce(Call[Made]):
-    """The reduced value of the first phase's results; kept as of :class:`Map`."""
+    """A call of ``reduce`` on the first phase's results. The value is returned as for :class:`Map`."""
 
     answers = TypeAdapter(Made)
 
@@ -156,12 +189,12 @@ class Reduce(Call[Made]):
     most_inline: int
 
     def perform(self, job: Job, file: IO[bytes] | None) -> Made:
-        results = (one.read(index) for index, one in enumerate(self.results))
+        results = (result.read(index) for index, result in enumerate(self.results))
         return _kept(job.reduce(results, self.about), self.out, self.most_inline)
 
 
 class Finish(Call[None]):
-    """Write the output file ``out``; not yet synced."""
+    """A call of ``finish``, which writes the output file ``out``. The file is not synced to disk."""
 
     answers = TypeAdapter(None)
 
@@ -171,7 +204,7 @@ class Finish(Call[None]):
     out: Path
 
     def perform(self, job: Job, file: IO[bytes] | None) -> None:
-        results = (one.read(index) for index, one in enumerate(self.results))
+        results = (result.read(index) for index, result in enumerate(self.results))
         with new_file(self.out):
             job.finish(self.given.read(), results, self.about, self.out)
             if not self.out.is_file():
@@ -179,7 +212,7 @@ class Finish(Call[None]):
 
 
 class Preview(Call[bytes | None]):
-    """A small picture of the file that comes with the call: a PNG, if there is something to see."""
+    """A call of ``preview`` on the file that is sent with the call. The result is a PNG or None."""
 
     answers = TypeAdapter(Base64Bytes | None)
 
@@ -193,6 +226,7 @@ class Preview(Call[bytes | None]):
 
 
 def _kept(value: Buffer, out: Path, most_inline: int) -> Made:
+    """Return a small result inline, or write a large result to ``out``."""
     try:
         data = memoryview(value).cast("B")
     except TypeError as error:
@@ -203,51 +237,73 @@ def _kept(value: Buffer, out: Path, most_inline: int) -> Made:
     return Made(size=len(data), crc32=zlib.crc32(data), inline=inline)
 
 
-# -- how a call ends --
+# -- the outcome of a call --
 
 
 def performed(call: Call[Any], file: IO[bytes] | None = None) -> bytes:
-    """Perform a call; how it has ended, for :func:`ending_of`. Raises MemoryError and nothing else."""
+    """Perform a call and return its outcome, a result or an error, as JSON for :func:`ending_of`.
+
+    Raises:
+        MemoryError: The call ran out of memory. Other errors are encoded in the outcome.
+    """
     try:
         answer = call.perform(job := jobs.find(call.job), file)
         return b'{"done":' + call.answers.dump_json(answer) + b"}"
     except Unusable as why:
-        ending: Mapping[str, Any] = {
+        outcome: Mapping[str, Any] = {
             "unusable": line(job.refusal(why)),
             "unknown_format": why.unknown_format,
         }
     except Damaged as why:
-        ending = {"damaged": line(why), "index": why.index}
+        outcome = {"damaged": line(why), "index": why.index}
     except MemoryError:
         raise
     except SystemExit:
-        ending = {"raised": "the job's code has called sys.exit()", "trace": "SystemExit"}
+        outcome = {"raised": "the job's code has called sys.exit()", "trace": "SystemExit"}
     except Exception as why:  # noqa: BLE001 (its traceback goes with the answer)
         if isinstance(why, OSError) and _may_pass(call, why):
-            ending = {"errno": why.errno, "strerror": why.strerror or line(why)}
+            outcome = {"errno": why.errno, "strerror": why.strerror or line(why)}
         else:
-            # A job is a student's own code: whatever it raises is its result.
+            # A job may be a student's code, so any exception is reported as the call's outcome.
             trace = traceback.format_exc(limit=-_MOST_FRAMES)[-_MOST_TRACE:]
-            ending = {"raised": f"{type(why).__name__}: {line(why)}", "trace": trace}
-    return json.dumps(ending).encode()
+            outcome = {"raised": f"{type(why).__name__}: {line(why)}", "trace": trace}
+    return json.dumps(outcome).encode()
 
 
-def _may_pass(call: Call[Any], why: OSError) -> bool:
-    """Whether the machine lacks something, or what we have told the job to read or write is closed to it."""
-    told = [one for value in dict(call).values() for one in (value if isinstance(value, list) else [value])]
-    files = [one.file if isinstance(one, Slice) else one for one in told]
-    is_ours = bool(why.filename) and any(
-        isinstance(file, Path) and file.is_relative_to(str(why.filename)) for file in files
+def _may_pass(call: Call[Any], error: OSError) -> bool:
+    """Return whether an error is the environment's fault and may be temporary.
+
+    That is the case if a resource is exhausted, or if access is denied to a file that the call names.
+    """
+    arguments = [
+        argument
+        for value in dict(call).values()
+        for argument in (value if isinstance(value, list) else [value])
+    ]
+    files = [argument.file if isinstance(argument, Slice) else argument for argument in arguments]
+    is_ours = bool(error.filename) and any(
+        isinstance(file, Path) and file.is_relative_to(str(error.filename)) for file in files
     )
-    return why.errno in _LACKS or (is_ours and why.errno in _CLOSED)
+    return error.errno in _LACKS or (is_ours and error.errno in _CLOSED)
 
 
 def ending_of(call: Call[Answer], said: bytes) -> Answer:
-    """The answer to a call. Raises Unusable, Damaged, OSError or Raised; also where ``said`` is no ending."""
+    """Decode the outcome of a call: return its result or raise its error.
+
+    Args:
+        call: The call that was performed.
+        said: The JSON that :func:`performed` returned.
+
+    Raises:
+        Unusable: The job rejected the input.
+        Damaged: An input of the call is missing or fails its checksum.
+        OSError: The machine or its disk failed.
+        Raised: The job's code raised another exception, or ``said`` is not a valid outcome.
+    """
     try:
         match json.loads(said):
-            case {"done": made}:
-                answer: Answer = call.answers.validate_python(made)
+            case {"done": result}:
+                answer: Answer = call.answers.validate_python(result)
                 return answer
             case {"unusable": str(why), "unknown_format": bool(unknown_format)}:
                 raise Unusable(why, unknown_format=unknown_format)
@@ -264,7 +320,7 @@ def ending_of(call: Call[Answer], said: bytes) -> Answer:
 
 
 def line(error: BaseException | str) -> str:
-    """In one, for people; never more than fits into a record."""
+    """Return an error's message as one line that is short enough to store in a job's record."""
     if isinstance(error, ValidationError):
         first = error.errors()[0]
         return f"{'.'.join(map(str, first['loc']))}: {first['msg']}"[:_MOST_LETTERS]

@@ -1,9 +1,11 @@
-"""The course's job: histogram equalization, which spreads a picture's grey levels over the whole range.
+"""This is the course's job: histogram equalization, which spreads an image's levels over the full range.
 
-histograms   of each band of rows (map), summed up into one cumulative distribution, which becomes one
-             look-up table: old level -> new level (reduce)
-equalize     each band through that table, and compressed as the output needs it (map); the bands together
-             are the new picture (finish)
+The image is split into bands of rows, and the job has two phases:
+
+1. "histograms": ``map`` counts the levels in each band. ``reduce`` adds the counts, and turns their
+cumulative distribution into a look-up table from old levels to new levels.
+2. "equalize": ``map`` applies the table to each band, and compresses the band as the output format
+requires. ``finish`` joins the bands into the new image.
 """
 
 import io
@@ -20,22 +22,27 @@ from app.jobs.pictures import decoding, jpeg, keeping, levels, png, reading, tif
 from app.jobs.pictures.picture import Picture
 
 _EXTENSIONS = {"TIFF": ".tiff", "PNG": ".png", "JPEG": ".jpg"}
-# Compressing takes longest, so each task does its own part. A JPEG has no parts.
+# Compression is the slowest step, so each task compresses its own band. A JPEG is encoded as a whole.
 _ENCODED = {"TIFF": tiff.encoded, "PNG": png.encoded}
 _WRITE = {"TIFF": tiff.write, "PNG": png.write, "JPEG": jpeg.write}
 
 
 class Equalize(Job):
-    """Histogram equalization. Results of "histograms": int64, little endian, one entry for each level."""
+    """The job that equalizes the histogram of an image.
+
+    Each result of the "histograms" phase is an array of little-endian int64 with one count for each level.
+    """
 
     phases = ("histograms", "equalize")
     accepts = "one TIFF, PNG, JPEG or HEIC"
 
     def check(self, source: Path) -> str:
+        """Validate the image's header and return the extension of the output format."""
         with source.open("rb") as file, reading.opened(file) as opened:
             return _EXTENSIONS[opened.picture.format]
 
     def split(self, source: Path, array: Path, chunk_size: int) -> Split:
+        """Divide the image into bands of rows. Decode it to ``array`` unless it is usable in place."""
         with source.open("rb") as file, reading.opened(file, to_decode=True) as opened:
             start = reading.where_plain(opened)
             plain = start is not None
@@ -47,12 +54,14 @@ class Equalize(Job):
             return Split(pieces, picture.model_dump(mode="json", exclude_defaults=True), in_source=plain)
 
     def preview(self, file: IO[bytes], most_px: int) -> bytes:
+        """Return a PNG thumbnail with no side longer than ``most_px``."""
         with reading.opened(file, to_decode=True) as opened:
             out = io.BytesIO()
             reading.thumbnail(opened, most_px).save(out, "PNG", compress_level=1)
             return out.getvalue()
 
     def map(self, phase: str, piece: Buffer, given: Buffer, about: Mapping[str, JsonValue]) -> Buffer:
+        """Return the band's histogram in the first phase, and the equalized band in the second."""
         picture = Picture.model_validate(about)
         if phase == "histograms":
             return levels.histogram(picture, piece).astype("<i8").tobytes()
@@ -60,7 +69,7 @@ class Equalize(Job):
         return _ENCODED[picture.format](picture, new) if picture.format in _ENCODED else new
 
     def reduce(self, results: Iterable[Buffer], about: Mapping[str, JsonValue]) -> Buffer:
-        """The look-up table: the new level of each old one, 256 times uint8 or 65536 times uint16."""
+        """Return the look-up table with the new level for each old level: 256 uint8 or 65,536 uint16."""
         picture = Picture.model_validate(about)
         counts: levels.Levels = np.zeros(1 << picture.bits, dtype=np.int64)
         for result in results:
@@ -70,6 +79,7 @@ class Equalize(Job):
     def finish(
         self, given: Buffer, results: Iterable[Buffer], about: Mapping[str, JsonValue], out: Path
     ) -> None:
+        """Write the equalized bands and the preserved metadata as one image file."""
         picture = Picture.model_validate(about)
         with out.open("wb") as file:
             _WRITE[picture.format](file, picture, results)

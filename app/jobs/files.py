@@ -1,8 +1,8 @@
-"""What a job's calls read and write: parts of files, checked, and not copied where they are large.
+"""This module reads and writes the files that a job's calls use, and detects the type of a file.
 
-A large part is mapped into memory: its pages are the page cache's, which the system takes back when it needs
-room, and no limit counts them. Truncating a mapped file kills its reader (SIGBUS): that ends a job's
-process, and no worker.
+Byte ranges are verified by checksum. A large range is memory-mapped instead of copied. Its pages belong to
+the page cache, so the system can reclaim them and they do not count towards the memory limit. Truncating a
+mapped file kills its reader with SIGBUS, but that reader is the job process and not the worker.
 """
 
 import codecs
@@ -21,34 +21,55 @@ from pydantic import BaseModel, NonNegativeInt
 from app.jobs.job import Buffer
 from app.system import IS_POSIX
 
-_MAPPED_FROM = 1 << 20  # from here on to map is cheaper than to read
-_POPULATE = getattr(mmap, "MAP_POPULATE", 0)  # on Linux: all pages at once
+_MAPPED_FROM = 1 << 20  # from this size on, mapping is cheaper than reading
+_POPULATE = getattr(mmap, "MAP_POPULATE", 0)  # on Linux, load all pages at once
 
 
 class Damaged(Exception):
-    """A file is missing, or isn't what its record says."""
+    """A file is missing or unreadable, or its bytes do not match the recorded size and checksum.
+
+    Attributes:
+        index: The position of the damaged result in a list of results, 0 for a map task's piece, or None
+            for any other data.
+    """
 
     def __init__(self, message: str, index: int | None = None) -> None:
         super().__init__(message)
-        self.index = index  # of several results; 0 for a task's piece; None: it was something else
+        self.index = index
 
 
 class Slice(BaseModel, frozen=True, extra="forbid"):
-    """Some bytes: of a file, or, if they are few, here."""
+    """A reference to checksummed bytes, which are either a range of a file or stored inline.
+
+    Attributes:
+        size: The number of bytes.
+        crc32: The checksum of the bytes.
+        inline: The bytes in base64, if they are few. If it is None, the bytes are in ``file``.
+        file: The file that contains the range.
+        offset: The start of the range in the file.
+    """
 
     size: NonNegativeInt
     crc32: int
-    inline: str | None = None  # the bytes themselves, in base64
+    inline: str | None = None
     file: Path = Path()
     offset: NonNegativeInt = 0
 
     @classmethod
     def of(cls, data: Buffer) -> "Slice":
-        """These bytes, inline."""
+        """Return a slice that holds ``data`` inline."""
         return cls(size=len(data), crc32=zlib.crc32(data), inline=b64encode(data).decode())
 
     def read(self, index: int | None = None) -> Buffer:
-        """The bytes, checked. Raises Damaged, with this ``index``, or OSError."""
+        """Return the bytes after verifying their size and checksum.
+
+        Args:
+            index: The value of ``Damaged.index`` if the verification fails.
+
+        Raises:
+            Damaged: The bytes are missing or wrong, or the disk reports an I/O error.
+            OSError: The file cannot be read for another reason.
+        """
         data: Buffer
         try:
             data = b64decode(self.inline) if self.inline is not None else self._of_file()
@@ -66,7 +87,7 @@ class Slice(BaseModel, frozen=True, extra="forbid"):
         return data
 
     def is_whole(self) -> bool:
-        """Whether it can be read. Raises OSError."""
+        """Return whether the bytes are present and intact. Raises OSError as :meth:`read` does."""
         try:
             self.read()
         except Damaged:
@@ -75,7 +96,7 @@ class Slice(BaseModel, frozen=True, extra="forbid"):
 
     def _of_file(self) -> Buffer:
         with self.file.open("rb", buffering=0) as handle:
-            if self.size < _MAPPED_FROM or not IS_POSIX:  # Windows removes no file that is mapped
+            if self.size < _MAPPED_FROM or not IS_POSIX:  # Windows cannot delete a mapped file
                 handle.seek(self.offset)
                 return handle.read(self.size)
             before = self.offset % mmap.ALLOCATIONGRANULARITY
@@ -93,33 +114,40 @@ EMPTY = Slice.of(b"")
 
 
 def write(path: Path, data: Buffer) -> None:
-    """A new file, not yet synced. Raises OSError; then nothing is left."""
+    """Create a file with these contents. The file is not synced to disk.
+
+    Raises:
+        OSError: The file already exists or cannot be written. No partial file is left behind.
+    """
     with new_file(path), path.open("xb") as handle:
         handle.write(data)
 
 
 @contextmanager
 def new_file(path: Path) -> Iterator[None]:
-    """Make the folder of a file that is to be; if that fails in the block, the file is gone again."""
+    """Create the parent directory of ``path``, and delete the file if the ``with`` block raises.
+
+    The file is kept after FileExistsError, because the block did not create it.
+    """
     path.parent.mkdir(parents=True, exist_ok=True)
     try:
         yield
     except FileExistsError:
-        raise  # somebody else's
+        raise  # the file belongs to another writer, so keep it
     except BaseException:
         path.unlink(missing_ok=True)
         raise
 
 
-# --- what a file is, by how it begins: a refusal names it, whatever the file is called ----------------------
+# --- file type detection by content, so that a rejection can name the type ----------------------------------
 
 Format = Literal["TIFF", "PNG", "JPEG"]
 _FORMATS: dict[bytes, Format] = {b"\x89PNG\r\n\x1a\n": "PNG", b"\xff\xd8\xff": "JPEG"}
 _FORMATS |= dict.fromkeys([b"II*\x00", b"MM\x00*", b"II+\x00", b"MM\x00+"], "TIFF")
-# What phones, browsers and offices write; "." is any byte. The first that fits counts.
+# Common formats of phones, browsers and office programs. "." is any byte. The first match wins.
 HEIC = "a HEIC picture"
 _KINDS = {
-    "an AVIF picture": rb"....ftyp(?!hei|hev)(....){0,9}?avi[fs]",  # as any of its brands
+    "an AVIF picture": rb"....ftyp(?!hei|hev)(....){0,9}?avi[fs]",  # in any of the brand fields
     HEIC: rb"....ftyp(hei|hev|mif1|msf1)",
     "a video": rb"....ftyp(qt|mp4|iso|M4V|3gp)",
     "a WebP picture": rb"RIFF....WEBP",
@@ -138,13 +166,17 @@ _PATTERNS = {kind: re.compile(begins, re.DOTALL | re.IGNORECASE) for kind, begin
 
 
 def format_of(start: bytes) -> Format | None:
-    """The format of a picture that we can read."""
+    """Return the image format that a file's first bytes indicate, or None if it is not TIFF, PNG or JPEG."""
     return next((format_ for magic, format_ in _FORMATS.items() if start.startswith(magic)), None)
 
 
 def kind_of(start: bytes) -> str | None:
-    """In words, with its article; None if it is none of these. ``start``: some hundred bytes."""
+    """Return a file's type in words, such as "a PDF", or None if the type is not recognized.
+
+    Args:
+        start: The first few hundred bytes of the file.
+    """
     if format_ := format_of(start):
         return f"a {format_}"
     start = start.removeprefix(codecs.BOM_UTF8)
-    return next((kind for kind, begins in _PATTERNS.items() if begins.match(start)), None)
+    return next((kind for kind, pattern in _PATTERNS.items() if pattern.match(start)), None)

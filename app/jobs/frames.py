@@ -1,10 +1,12 @@
-"""What a worker and its job process say to each other: frames over a pair of connected sockets.
+"""This module implements the framing of messages between a worker and its job process.
 
-    a call     length in 4 bytes, token, its kind, a line feed, JSON; a file may come with it, as a descriptor
-    an answer  length in 4 bytes, the call's token, a letter that says what becomes of the process, JSON
+The two processes share a pair of connected sockets. Each frame begins with its length in 4 bytes:
 
-The token tells an answer from what a job's code has written there. Both ends have a limit for what they
-take. ``line`` is a socket, or a green one.
+    call      length, token, kind of call, line feed, JSON; a file descriptor may be attached
+    response  length, the call's token, a status byte that says whether the process continues, JSON
+
+The token distinguishes a response from bytes that a job's code wrote to the socket. Both ends limit the
+size of the frames that they accept. The parameter ``line`` is an ordinary socket or a green socket.
 """
 
 import socket
@@ -14,26 +16,39 @@ from contextlib import ExitStack, contextmanager
 from typing import IO, Any
 
 _LENGTH = struct.Struct(">I")
-MOST_CALL_BYTES = 64 << 20  # four thousand results of four KiB each, in base64, with their records
-MOST_ANSWER_BYTES = 8 << 20  # a plan's pieces, or a preview; what is larger goes into a file
+MOST_CALL_BYTES = 64 << 20  # enough for 4,000 results of 4 KiB, in base64 and with their records
+MOST_ANSWER_BYTES = 8 << 20  # enough for a list of pieces or a preview; larger data goes into a file
 TOKEN_BYTES = 8
-GOES_ON, HAS_GROWN, RAN_OUT = b"+", b"-", b"!"  # what becomes of a process that has answered
+# Status bytes: the process continues, exits because it holds too much memory, or ran out of memory.
+GOES_ON, HAS_GROWN, RAN_OUT = b"+", b"-", b"!"
 
 
 def send(line: Any, data: bytes, file: IO[bytes] | None = None) -> None:
-    """Raises OSError."""
+    """Send ``data`` as one frame, and attach the descriptor of ``file`` if it is given.
+
+    Raises:
+        OSError: The socket failed.
+    """
     if file is None:
         line.sendall(_LENGTH.pack(len(data)) + data)
         return
-    # These few bytes never wait: the last call was read to its end.
+    # Sending the length never blocks, because the previous call was read completely.
     socket.send_fds(getattr(line, "fd", line), [_LENGTH.pack(len(data))], [file.fileno()])
     line.sendall(data)
 
 
 def receive(line: Any, most_bytes: int, head: bytes = b"") -> bytes:
-    """Raises EOFError where the other end is gone, ValueError where it sends more, or OSError.
+    """Receive one frame and return its contents.
 
-    ``head``: what of it is here already.
+    Args:
+        line: The socket.
+        most_bytes: The maximum size of the contents.
+        head: The bytes of the length prefix that the caller has already received.
+
+    Raises:
+        EOFError: The other end closed the connection.
+        ValueError: The frame is larger than ``most_bytes``.
+        OSError: The socket failed.
     """
     (length,) = _LENGTH.unpack(head + _exactly(line, _LENGTH.size - len(head)))
     if length > most_bytes:
@@ -43,18 +58,21 @@ def receive(line: Any, most_bytes: int, head: bytes = b"") -> bytes:
 
 @contextmanager
 def received(line: socket.socket, most_bytes: int) -> Iterator[tuple[bytes, IO[bytes] | None]]:
-    """As :func:`receive`; with the file that came with it, until the block ends."""
+    """Receive one frame as :func:`receive` does, and yield its contents and the attached file or None.
+
+    The file is closed at the end of the ``with`` block.
+    """
     head, descriptors, _, _ = socket.recv_fds(line, _LENGTH.size, 1)
     with ExitStack() as closing:
         # A descriptor has no path.
-        files = [closing.enter_context(open(one, "rb")) for one in descriptors]  # noqa: PTH123
+        files = [closing.enter_context(open(descriptor, "rb")) for descriptor in descriptors]  # noqa: PTH123
         yield receive(line, most_bytes, head), files[0] if files else None
 
 
 def _exactly(line: Any, size: int) -> bytes:
-    found = bytearray()
-    while len(found) < size:
-        if not (block := line.recv(min(size - len(found), 1 << 20))):
+    data = bytearray()
+    while len(data) < size:
+        if not (block := line.recv(min(size - len(data), 1 << 20))):
             raise EOFError
-        found += block
-    return bytes(found)
+        data += block
+    return bytes(data)

@@ -1,8 +1,10 @@
-"""The same jobs, unchanged, on Dask: python -m app.jobs.on_dask JOB SOURCE OUT [--scheduler tcp://...]
+"""This command runs an unchanged job on Dask instead of this project's engine.
 
-The pieces travel to Dask's workers and stay there between the phases; ``reduce`` and ``finish`` run here. Who
-lives and who does which task is up to Dask. It keeps that in memory: if its scheduler or this process ends,
-so does the job. docs/jobs.md says when that is enough.
+    python -m app.jobs.on_dask JOB SOURCE OUT [--scheduler tcp://...]
+
+The pieces are sent to Dask's workers and stay there between the phases. ``reduce`` and ``finish`` run in
+this process. Dask tracks its workers and assigns the tasks. It keeps that state in memory, so the job is
+lost if the scheduler or this process exits. docs/jobs.md explains when that is acceptable.
 """
 
 import argparse
@@ -28,15 +30,16 @@ except ImportError:
     sys.stderr.write(f"on_dask: Dask is missing: {python()} -m pip install distributed\n")
     raise SystemExit(2) from None
 
-_CHUNK_SIZE = 1024  # as the workers' configuration begins
+_CHUNK_SIZE = 1024  # the same as in the workers' initial configuration
 _CONNECT_S = 10
-# One process for each core, heard on loopback only; a second cluster on this machine has ports of its own.
+# Options for a local cluster: one process per core, listening only on loopback. Port 0 lets a second cluster
+# run on the same machine.
 HERE = {"threads_per_worker": 1, "dashboard_address": "127.0.0.1:0", "silence_logs": logging.CRITICAL}
-_BATCH = 64  # results that are fetched at once: a 16-bit picture's histogram has half a megabyte
+_BATCH = 64  # results to fetch at once; the histogram of a 16-bit image takes half a megabyte
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """The exit status: 0, or 1 with one line for an input or a cluster that isn't up to it."""
+    """Run the command. Return 0, or print one line and return 1 if the input or the cluster fails."""
     parser = argparse.ArgumentParser(prog="python -m app.jobs.on_dask", description="Run a job on Dask.")
     parser.add_argument("job", choices=jobs.names())
     parser.add_argument("source", type=Path)
@@ -45,20 +48,20 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "--chunk-size", type=int, default=_CHUNK_SIZE, help="rows or lines a task (%(default)s)"
     )
-    given = parser.parse_args(argv)
-    if given.chunk_size < 1:
+    args = parser.parse_args(argv)
+    if args.chunk_size < 1:
         parser.error("--chunk-size: 1 or more")
     try:
         with ExitStack() as closing:
-            where = given.scheduler or closing.enter_context(LocalCluster(**HERE))
-            client = closing.enter_context(Client(where, timeout=_CONNECT_S, set_as_default=False))
-            run(client, jobs.find(given.job), given.source, given.out, given.chunk_size)
+            cluster = args.scheduler or closing.enter_context(LocalCluster(**HERE))
+            client = closing.enter_context(Client(cluster, timeout=_CONNECT_S, set_as_default=False))
+            run(client, jobs.find(args.job), args.source, args.out, args.chunk_size)
     except ImportError as error:
         return _failed(
             f"{error}: start Dask's scheduler and workers in this folder, with this Python's packages"
         )
     except Unusable as error:
-        return _failed(jobs.find(given.job).refusal(error))
+        return _failed(jobs.find(args.job).refusal(error))
     except OSError as error:
         return _failed(str(error))
     except (KilledWorker, CancelledError):
@@ -72,18 +75,33 @@ def _failed(why: str) -> int:
 
 
 def run(client: Client, job: Job, source: Path, out: Path, chunk_size: int = _CHUNK_SIZE) -> None:
-    """The engine's calls in their order. Raises what the job raises, or Dask; ImportError, OSError."""
+    """Run a job on a Dask cluster, calling its methods in the same order as the engine.
+
+    Exceptions from the job and from Dask propagate.
+
+    Args:
+        client: The connection to the cluster.
+        job: The job to run.
+        source: The input file.
+        out: The output file. It is replaced only after the output is complete.
+        chunk_size: The number of rows or lines in a piece.
+
+    Raises:
+        ImportError: The scheduler or a worker cannot import the job.
+        OSError: A file cannot be read or written.
+    """
     extension = job.check(source)
     for everywhere in (client.run_on_scheduler, client.run):
-        everywhere(import_module, job.__module__)  # else Dask tells in twenty lines that it knows no such job
+        everywhere(import_module, job.__module__)  # fail early, without Dask's long error report
     with tempfile.TemporaryDirectory() as folder:
         array = Path(folder) / "array"
         split = job.split(source, array, chunk_size)
         file = source if split.in_source else array
         slices = [
-            Slice(size=one.length, crc32=one.crc32, file=file, offset=one.offset) for one in split.pieces
+            Slice(size=piece.length, crc32=piece.crc32, file=file, offset=piece.offset)
+            for piece in split.pieces
         ]
-        pieces = client.scatter([bytes(one.read()) for one in slices], hash=False)
+        pieces = client.scatter([bytes(slice_.read()) for slice_ in slices], hash=False)
     given: Buffer = b""
     results: list[Future] = []
     for phase in job.phases:
@@ -100,7 +118,7 @@ def run(client: Client, job: Job, source: Path, out: Path, chunk_size: int = _CH
 
 
 def _mapped(piece: Buffer, job: str, phase: str, given: Buffer, about: Mapping[str, JsonValue]) -> bytes:
-    """On a worker, which finds the job by its name."""
+    """Run one map task on a Dask worker, which looks up the job by name."""
     return bytes(jobs.find(job).map(phase, piece, given, about))
 
 

@@ -1,13 +1,14 @@
-"""How often each word occurs in a text: the job of the MapReduce paper (Dean & Ghemawat, section 2.1).
+"""This job counts the words of a text, as in the MapReduce paper (Dean & Ghemawat, section 2.1).
 
-What a word is, in any script, Unicode says (Standard Annex 29): letters and digits with their marks, and what
-may stand within: "don't", "3.14", "snake_case". "well-known" is two. Thai, Chinese and Japanese put no space
-between words; there dictionaries tell them apart. Both come from ICU, as in browsers. One rule is added: a
-full stop ends a word, unless it stands between two digits. "end.Next" is two.
+Words in every script are defined by Unicode Standard Annex 29: letters and digits with their marks, and
+certain characters between them. "don't", "3.14" and "snake_case" are one word each, and "well-known" is
+two. Thai, Chinese and Japanese have no spaces between words, so dictionaries separate them. The rules and
+the dictionaries come from ICU, as in browsers. This job adds one rule: a full stop ends a word unless it
+is between two digits, so "end.Next" is two words.
 
-Upper and lower case count as the same, and so do the ways to write one accented letter, all apostrophes, and
-a word with or without a soft hyphen or another character that nobody sees, or with the _underscores_ that
-stand for italics.
+The count ignores these differences between spellings: upper and lower case, the encoding of an accented
+letter, the kind of apostrophe, invisible characters such as soft hyphens, and the _underscores_ that mark
+italics.
 """
 
 import codecs
@@ -27,41 +28,43 @@ from pydantic import JsonValue, TypeAdapter
 from app.jobs.files import kind_of
 from app.jobs.job import MOST_PIECES, Buffer, Job, Piece, Split, Unusable
 
-# A task has some times this in memory, and takes some seconds at most: Chinese, of which no line comes twice.
+# A task needs a few times this much memory, and a few seconds in the worst case (Chinese text in which no
+# line repeats).
 MOST_PIECE_BYTES = 4 << 20
-# One process holds the sum of all counts: 300 MB, measured with words of 13 letters.
+# One process holds all counts. At this limit they take 300 MB, measured with words of 13 letters.
 MOST_WORDS = 1_000_000
-_HEAD_BYTES = 64 * 1024  # what `check` looks at
+_HEAD_BYTES = 64 * 1024  # how much of the file `check` reads
 _TAIL_BYTES = 64 * 1024  # how far back a text without white space is searched for a place to cut it
 
 # White space that is one byte in UTF-8, and never a part of another character.
 _WHITE_SPACE = b" \t\n\v\f\r"
-# Soft hyphen, word joiner, byte order mark, marks of direction. Not the joiners of Persian and Indic letters.
+# Invisible characters: soft hyphen, word joiner, byte order mark and direction marks. The joiners of Persian
+# and Indic scripts are kept.
 _UNSEEN = re.compile("[\u00ad\u061c\u180e\u200e\u200f\u202a-\u202e\u2060-\u206f\ufeff]")
-# Those that the annex has within words; the others, such as "。" and "।", end one by themselves. So does the
-# narrow space, which French has before "?", and only Mongolian within a word.
+# The full stops that Annex 29 allows inside a word. Others, such as "。" and "।", already end a word. The
+# narrow no-break space is included because French puts it before "?". Only Mongolian uses it inside a word.
 _STOP = r"(?:[.\u2024\ufe52．։]|\u202f(?![\u1800-\u18af]))"
 _FULL_STOP = re.compile(rf"(?<!\d){_STOP}|{_STOP}(?!\d)")
-# Hebrew's gershayim, typed as a quotation mark that ends words elsewhere.
+# The Hebrew gershayim, typed as a curly quotation mark, which would otherwise end the word.
 _GERSHAYIM = re.compile("(?<=[א-ת])[“”](?=[א-ת])")
-# Within words: Ukrainian's apostrophe, a wrong one, Hebrew's geresh and gershayim, and what keyboards have.
+# Map the Ukrainian apostrophe, a left quotation mark, and the Hebrew geresh and gershayim to ASCII.
 _AS_TYPED = str.maketrans("ʼ‘׳״", "'''\"")
 _LIGATURE = re.compile("[\ufb00-\ufb06]")  # in texts from PDFs: ﬁ is two letters
-# To put a letter's marks into their order takes the square of their number. Literature's longest word has 183
-# letters (Aristophanes, Assemblywomen); what is longer stays as it is written.
+# Normalization takes quadratic time in the number of combining marks, so longer words are not normalized. The
+# longest word in literature has 183 letters (Aristophanes, Assemblywomen).
 _MOST_COMPOSED = 200
 
 _COUNTS = TypeAdapter(dict[str, int])
 
 
 def words(text: str) -> list[str]:
-    """The words of a text, in its order."""
+    """Return the normalized words of a text, in order."""
     return [word for line in _lines_of_words(text) for word in line]
 
 
 def _lines_of_words(text: str) -> Iterator[list[str]]:
-    """The words of each line that ends, and of what follows the last one, if there are any."""
-    plain = _LIGATURE.sub(lambda found: unicodedata.normalize("NFKC", found[0]), _UNSEEN.sub("", text))
+    """Yield the words of each line. A last line without a line feed is yielded only if it has words."""
+    plain = _LIGATURE.sub(lambda match: unicodedata.normalize("NFKC", match[0]), _UNSEEN.sub("", text))
     plain = _GERSHAYIM.sub('"', plain.replace("’", "'"))
     line: list[str] = []
     for segment in WordBreaker(_FULL_STOP.sub(" ", plain), "root"):
@@ -75,31 +78,36 @@ def _lines_of_words(text: str) -> Iterator[list[str]]:
 
 
 def _as_counted(word: str) -> str:
-    """As a reader knows it: not Unicode's case folding, which makes Maße and Masse one word."""
+    """Normalize a word. Case folding is avoided because it would merge Maße and Masse."""
     lower = word.strip("_").translate(_AS_TYPED).lower().replace("i\u0307", "i")  # İ is an i, too
     return unicodedata.normalize("NFC", lower) if len(lower) <= _MOST_COMPOSED else lower
 
 
 def _is_word(segment: str) -> bool:
-    """Whether it has a letter or a digit: the others are white space, punctuation and symbols."""
+    """Return whether a segment has a letter or a digit, unlike white space, punctuation and symbols."""
     return any(
-        letter.isalpha() or letter.isdecimal() or unicodedata.category(letter) == "Nl"  # as Ⅳ
+        letter.isalpha() or letter.isdecimal() or unicodedata.category(letter) == "Nl"  # such as Ⅳ
         for letter in segment
     )
 
 
 class WordCount(Job):
-    """Counts words. The one phase's results, and the reduced value, are JSON: ``{"word": count}``."""
+    """The job that counts words.
+
+    It has one phase. The results of ``map`` and ``reduce`` are JSON of the form ``{"word": count}``.
+    """
 
     phases = ("counts",)
     accepts = "plain text, saved in UTF-8"
 
     def check(self, source: Path) -> str:
+        """Check that the file begins as text in UTF-8 or UTF-16, and return ".json"."""
         if not _is_utf16(source):
             check_text(source)
         return ".json"
 
     def split(self, source: Path, array: Path, chunk_size: int) -> Split:
+        """Divide the text into pieces of ``chunk_size`` lines. UTF-16 is first converted to UTF-8."""
         if not _is_utf16(source):
             return Split(list(cut_text(source, chunk_size)), {}, in_source=True)
         try:
@@ -111,16 +119,21 @@ class WordCount(Job):
         return Split(list(cut_text(array, chunk_size)), {})
 
     def map(self, phase: str, piece: Buffer, given: Buffer, about: Mapping[str, JsonValue]) -> Buffer:
-        runs = Counter(bytes(piece).split())  # a text repeats itself: ICU sees each different run once
+        """Return the word counts of one piece."""
+        runs = Counter(bytes(piece).split())  # texts are repetitive, so ICU sees each distinct run only once
         counts: Counter[str] = Counter()
         lines = b"".join(run + b"\n" for run in runs).decode()
-        for found, times in zip(_lines_of_words(lines), runs.values(), strict=True):
-            for word in found:
+        for run_words, times in zip(_lines_of_words(lines), runs.values(), strict=True):
+            for word in run_words:
                 counts[word] += times
         return _as_json(counts)
 
     def reduce(self, results: Iterable[Buffer], about: Mapping[str, JsonValue]) -> Buffer:
-        """Raises Unusable where there are too many different words."""
+        """Return the sum of the counts of all pieces.
+
+        Raises:
+            Unusable: The text has more than ``MOST_WORDS`` different words.
+        """
         counts: Counter[str] = Counter()
         for result in results:
             counts.update(_COUNTS.validate_json(bytes(result)))
@@ -131,48 +144,55 @@ class WordCount(Job):
     def finish(
         self, given: Buffer, results: Iterable[Buffer], about: Mapping[str, JsonValue], out: Path
     ) -> None:
-        """``{"total": ..., "words": {"word": count}}``, the most frequent first."""
+        """Write ``{"total": ..., "words": {"word": count}}``, with the most frequent word first."""
         counts = _COUNTS.validate_json(bytes(given))
-        found = {"total": sum(counts.values()), "words": counts}
-        out.write_text(json.dumps(found, ensure_ascii=False, indent=1) + "\n", encoding="utf-8")
+        report = {"total": sum(counts.values()), "words": counts}
+        out.write_text(json.dumps(report, ensure_ascii=False, indent=1) + "\n", encoding="utf-8")
 
 
 def _as_json(counts: Mapping[str, int]) -> bytes:
-    """The same counts are the same bytes: by descending count, then by word."""
+    """Serialize counts deterministically: by descending count, then by word."""
     ordered = dict(sorted(counts.items(), key=lambda entry: (-entry[1], entry[0])))
     return json.dumps(ordered, ensure_ascii=False, separators=(",", ":")).encode()
 
 
 def _is_utf16(source: Path) -> bool:
-    """Whether it begins with the byte order mark that Windows' editors write, and has more."""
+    """Return whether the file has a UTF-16 byte order mark, as Windows editors write, followed by data."""
     with source.open("rb") as file:
         return file.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) and file.read(1) != b""
 
 
 def check_text(source: Path) -> None:
-    """Look at the beginning of what should be plain text in UTF-8. Raises Unusable."""
+    """Check that the beginning of a file is plain text in UTF-8.
+
+    Raises:
+        Unusable: The file is empty, has another known format, or is not UTF-8 text.
+    """
     with source.open("rb") as file:
         head = file.read(_HEAD_BYTES)
         more = file.read(1) != b""
     if not head:
         raise Unusable("the file is empty")
-    if kind := kind_of(head):  # an RTF document or a PDF may be ASCII, and no word in it as it is read
+    if kind := kind_of(head):  # RTF or PDF may be valid ASCII, but its words are not the document's
         raise Unusable(f"the file is {kind}", unknown_format=True)
     _whole_utf8(head, more=more)
 
 
 def cut_text(source: Path, chunk_size: int) -> Iterator[Piece]:
-    """Cut a text at line ends into pieces of ``chunk_size`` lines, fewer and larger ones past MOST_PIECES.
+    """Yield the pieces of a UTF-8 text, reading it incrementally.
 
-    A piece that would be over MOST_PIECE_BYTES ends sooner: at a line end, or else at white space, or else
-    behind anything that is in no word. The text is read bit by bit and never whole. Raises Unusable if it is
-    no UTF-8, or empty, or can't be cut.
+    A piece normally ends after ``chunk_size`` lines. A piece that would exceed MOST_PIECE_BYTES ends
+    earlier: at a line end if possible, otherwise at white space, otherwise after any character that is not
+    part of a word. Both limits are raised if necessary to stay within MOST_PIECES.
+
+    Raises:
+        Unusable: The file is empty, is not UTF-8, or has no place where it can be split.
     """
     size = source.stat().st_size
     if not size:
         raise Unusable("the file is empty")
-    # Half of all pieces may end because they have their lines. The others end for their size, any two
-    # neighbours of them together are over the limit, and so the other half is enough for them.
+    # At most half of MOST_PIECES end because of their line count. The others end because of their size. Two
+    # such neighbours together exceed most_bytes, so the other half of MOST_PIECES is enough for them.
     lines = max(chunk_size, math.ceil(_count_lines(source) / (MOST_PIECES // 2)))
     most_bytes = max(MOST_PIECE_BYTES, math.ceil(size / (MOST_PIECES // 4)))
     offset, rest = 0, b""
@@ -197,8 +217,15 @@ def _count_lines(source: Path) -> int:
 
 
 def _ends(text: bytes, lines: int, *, full: bool, last: bool) -> list[int]:
-    """Where pieces end in what was read. ``full``: there is no room for more, so one must end."""
-    line_ends = [found.end() for found in re.finditer(b"\n", text)]
+    """Return the offsets in a buffer at which pieces end.
+
+    Args:
+        text: The buffer.
+        lines: The number of lines in a piece.
+        full: Whether the buffer is full, so that at least one piece must end in it.
+        last: Whether the buffer reaches the end of the file.
+    """
+    line_ends = [match.end() for match in re.finditer(b"\n", text)]
     ends = line_ends[lines - 1 :: lines]
     if full and not ends:
         end = line_ends[-1] if line_ends else max(text.rfind(space) for space in _WHITE_SPACE) + 1
@@ -212,12 +239,12 @@ def _ends(text: bytes, lines: int, *, full: bool, last: bool) -> list[int]:
 
 
 def _end_of_a_word(text: bytes) -> int:
-    """Behind the last thing that is in no word; 0 if there is none in the last _TAIL_BYTES."""
+    """Return the offset after the last non-word segment, or 0 if the last _TAIL_BYTES have none."""
     whole = text[: _whole_utf8(text, more=True)]
     tail = whole[-_TAIL_BYTES:].decode(errors="ignore")  # it may begin within a character
     _, *inner, last = ["", *WordBreaker(tail, "root")]
     end = len(whole) - len(last.encode())
-    for segment in reversed(inner[1:]):  # what stands beside the first and the last of them isn't here
+    for segment in reversed(inner[1:]):  # skip the first and last segments, which lack context
         if not _is_word(segment):
             return end
         end -= len(segment.encode())
@@ -225,7 +252,10 @@ def _end_of_a_word(text: bytes) -> int:
 
 
 def _whole_utf8(text: bytes, *, more: bool = False) -> int:
-    """How long it is; where there is ``more``, without a last character that is cut off. Raises Unusable."""
+    """Validate UTF-8 text and return its length in bytes. Raises Unusable if it is invalid or contains NUL.
+
+    If ``more`` data follows, an incomplete last character is allowed and is not counted.
+    """
     try:
         _, length = codecs.utf_8_decode(text, "strict", not more)
     except UnicodeDecodeError as error:

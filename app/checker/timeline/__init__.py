@@ -1,11 +1,12 @@
-"""A history as one HTML page: who did what when, which faults it met, and the order that explains it.
+"""This package draws a history as one HTML page, with its operations, faults and linearization.
 
-points (one folder up)  when each operation can have taken effect
-spans                   faults with a beginning and an end, out of single entries
-chapters                histories with what is said of them, in one file that needs nothing else
-static/                 the page itself: a template, a style sheet, and scripts that draw on a canvas
+    spans      pairs the start and end events of faults into intervals
+    chapters   builds a self-contained HTML file from histories and their verdicts
+    static/    the page's template, style sheet, and scripts that draw on a canvas
 
-From a command line: python -m app.checker.timeline HISTORY.jsonl OUT.html
+The linearization points come from app.checker.points. To draw a history file, run:
+
+    python -m app.checker.timeline HISTORY.jsonl OUT.html
 """
 
 from app.checker.timeline.chapters import Chapter, page

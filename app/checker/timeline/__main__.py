@@ -1,4 +1,7 @@
-"""python -m app.checker.timeline HISTORY.jsonl OUT.html: a history's page, without running anything."""
+"""This command draws an existing history file as an HTML timeline.
+
+python -m app.checker.timeline HISTORY.jsonl OUT.html
+"""
 
 import sys
 from collections.abc import Sequence
@@ -21,32 +24,32 @@ from app.checker.timeline.chapters import Chapter, page
 from app.checker.verdict import Verdict
 from app.checker.wording import counted
 
-PROGRAM = globals().get("PROGRAM", "python -m app.checker.timeline")  # or as the laboratory was told to
-# More folders than this are no chapters: too many tabs to find anything.
+PROGRAM = globals().get("PROGRAM", "python -m app.checker.timeline")  # the lab passes its own name
+# With more folders than this, the history is one chapter, because so many tabs would be hard to use.
 _MOST_CHAPTERS = 6
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Write the page; returns the exit status: 0, or 2 with one line for what can't be read or written."""
+    """Write the timeline. Return 0, or print one line and return 2 if a file cannot be read or written."""
     parser = Parser(prog=PROGRAM, description=f"Draw a history as one HTML page. {SUPPORTED_MODELS}")
     add_history_arguments(parser)
     parser.add_argument("out", metavar="OUT.html", type=Path)
-    given = parser.parse_args(argv)
-    if given.out.exists() and Path(given.history).exists() and given.out.samefile(given.history):
-        return _refused(f"{given.out} is the history itself: name another file for the page")
+    args = parser.parse_args(argv)
+    if args.out.exists() and Path(args.history).exists() and args.out.samefile(args.history):
+        return _refused(f"{args.out} is the history itself: name another file for the page")
     try:
-        recording = load_recording(given.history)
-        assessment = assess(recording, given.initial_value, given.nil_reads)
+        recording = load_recording(args.history)
+        assessment = assess(recording, args.initial_value, args.nil_reads)
         chapters = assessed_chapters(assessment)
-        source = "standard input" if given.history == STANDARD_INPUT else Path(given.history).name
+        source = "standard input" if args.history == STANDARD_INPUT else Path(args.history).name
         text = page(source, chapters)
-        given.out.write_text(text, encoding="utf-8", newline="\n")
+        args.out.write_text(text, encoding="utf-8", newline="\n")
     except HistoryError as error:
-        return _refused(f"{given.history}: {error}")
+        return _refused(f"{args.history}: {error}")
     except OSError as error:
-        return _refused(f"{error.filename or given.out}: {error.strerror or error}")
+        return _refused(f"{error.filename or args.out}: {error.strerror or error}")
     size = counted(len(recording.history.operations), "operation")
-    say(f"{given.out}: {size}; open it in a browser", sys.stdout)
+    say(f"{args.out}: {size}; open it in a browser", sys.stdout)
     return 0
 
 
@@ -58,7 +61,10 @@ def assessed_chapters(assessment: Assessment) -> list[Chapter]:
 
 
 def chapters_of(history: History, verdict: Verdict | None = None) -> list[Chapter]:
-    """One for each folder of keys (a/x and a/y are in a), judged as registers; without folders, one.
+    """Divide a history into chapters, and check each chapter for linearizability.
+
+    Each folder of keys becomes a chapter: the keys "a/x" and "a/y" are in the folder "a". The history is a
+    single chapter unless all keys are in folders and there are two to six folders.
 
     Args:
         history: The history to draw.

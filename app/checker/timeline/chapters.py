@@ -1,8 +1,9 @@
-"""One HTML file that needs nothing else: no server, no network, no other file.
+"""This module builds the timeline as one HTML file that needs no server, network or other file.
 
-Whatever stands in a history is somebody else's text. It reaches the page as JSON in a data block, in ASCII
-and without < > &, so that no text can end the block; the scripts write it as text, never as HTML; and the
-page's policy admits these scripts and this style sheet, by their digests, and nothing else at all.
+All text in a history is untrusted, and three measures keep it from running as code. It is embedded as
+ASCII JSON without the characters < > &, so it cannot close its data block. The scripts insert it only as
+text, never as HTML. The content security policy allows only the page's own scripts and style sheet, by
+their hashes.
 """
 
 import base64
@@ -23,27 +24,39 @@ from app.checker.verdict import Verdict
 from app.checker.wording import Wording, by_number
 
 _STATIC = Path(__file__).parent / "static"
-# One scope for all of them, in the order in which they need each other.
+# The scripts share one scope, so they are listed in dependency order.
 _SCRIPTS = ("model.js", "layout.js", "sheet.js", "paint.js", "tell.js", "steer.js", "hand.js")
-_LONGEST = 200  # characters of any one text: a payload may have millions
+_LONGEST = 200  # the most characters shown of any text; a payload may have millions
 _YEAR_NS = 365 * 24 * 3600 * 10**9
 _CLIENT, _PARTICIPANT, _SERVER = range(3)
 
 
 @dataclass(frozen=True, slots=True)
 class Chapter:
-    """One history and what was decided of it."""
+    """One history with its verdict, shown as one tab of a timeline.
+
+    Attributes:
+        name: The label of the tab.
+        history: The operations and faults to draw.
+        verdict: The result of checking the history.
+        guarantee: The name of the guarantee that was checked.
+        participants: Names that get a lane even if the history records nothing about them.
+    """
 
     name: str
     history: History
     verdict: Verdict
     guarantee: str = "linearizable"
-    participants: tuple[str, ...] = ()  # also those who did nothing that was recorded; each gets a lane
+    participants: tuple[str, ...] = ()
 
 
 def page(title: str, chapters: Sequence[Chapter]) -> str:
-    """The page; the first chapter is open, the others a click away. HistoryError if one can't be drawn."""
-    book = {"title": visible(title), "chapters": [told(chapter) for chapter in chapters]}
+    """Return the HTML of a timeline. The first chapter is shown when the page opens.
+
+    Raises:
+        HistoryError: A chapter cannot be drawn. See :func:`told`.
+    """
+    data = {"title": visible(title), "chapters": [told(chapter) for chapter in chapters]}
     script = '"use strict";\n{\n' + "\n".join(_static(name) for name in _SCRIPTS) + "}\n"
     style = _static("timeline.css")
     policy = f"default-src 'none'; script-src {digest(script)}; style-src {digest(style)}; base-uri 'none'"
@@ -51,13 +64,13 @@ def page(title: str, chapters: Sequence[Chapter]) -> str:
         title=html.escape(visible(title)),
         policy=policy,
         style=style,
-        history=harmless(json.dumps(book, separators=(",", ":"), allow_nan=False)),
+        history=harmless(json.dumps(data, separators=(",", ":"), allow_nan=False)),
         script=script,
     )
 
 
 def harmless(ascii_json: str) -> str:
-    """The same JSON, without a letter that HTML knows."""
+    """Escape <, > and & in JSON text, so that it can be embedded in HTML."""
     for letter in "<>&":
         ascii_json = ascii_json.replace(letter, f"\\u{ord(letter):04x}")
     return ascii_json
@@ -68,12 +81,16 @@ def _static(name: str) -> str:
 
 
 def digest(text: str) -> str:
-    """By which a content security policy admits this script, or style."""
+    """Return the hash by which a content security policy allows this inline script or style sheet."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
 def told(chapter: Chapter) -> dict[str, Any]:
-    """As the page's scripts read it, times in milliseconds. HistoryError if nobody could draw it."""
+    """Return a chapter as the JSON data that the page's scripts read, with times in milliseconds.
+
+    Raises:
+        HistoryError: The history is empty, or spans more than 30 years and so cannot come from one clock.
+    """
     history = chapter.history
     start, end = _extent(history)
     faults = within(spans(history.faults), start, end)
@@ -92,11 +109,11 @@ def told(chapter: Chapter) -> dict[str, Any]:
         "keys": [
             {
                 "name": visible(key),
-                "ordered": found.complaint is None,
-                "why": visible(_why(found, chapter.verdict), 2000),
-                "witness": _known(found.complaint.witness if found.complaint else (), numbers),
+                "ordered": explanation.complaint is None,
+                "why": visible(_why(explanation, chapter.verdict), 2000),
+                "witness": _known(explanation.complaint.witness if explanation.complaint else (), numbers),
             }
-            for key, found in explained.items()
+            for key, explanation in explained.items()
         ],
         "operations": _told_operations(history, explained, place, start),
         "spans": [
@@ -112,16 +129,21 @@ def told(chapter: Chapter) -> dict[str, Any]:
 
 
 def visible(text: str, longest: int = _LONGEST) -> str:
-    """A text that shows what is in it: what a screen hides, or turns around, is written as \\u...."""
+    """Shorten a text that exceeds ``longest``, and escape its invisible and direction-changing characters."""
     shown = text if len(text) <= longest else f"{text[: longest * 2 // 3]}…{text[-longest // 4 :]}"
     hidden = ("Cc", "Cf", "Cs", "Zl", "Zp")
-    return "".join(f"\\u{ord(one):04x}" if unicodedata.category(one) in hidden else one for one in shown)
+    return "".join(
+        f"\\u{ord(character):04x}" if unicodedata.category(character) in hidden else character
+        for character in shown
+    )
 
 
 def _extent(history: History) -> tuple[int, int]:
-    """From the first moment to the last at which a client did anything."""
+    """Return the first and last times of the operations, or of the faults if there are no operations."""
     moments = [operation.invoked_ns for operation in history.operations]
-    moments += [one.returned_ns for one in history.operations if one.returned_ns is not None]
+    moments += [
+        operation.returned_ns for operation in history.operations if operation.returned_ns is not None
+    ]
     moments = moments or [fault.at_ns for fault in history.faults]
     if not moments:
         raise HistoryError("there is nothing in it to draw")
@@ -134,31 +156,35 @@ def _extent(history: History) -> tuple[int, int]:
 
 
 def _lanes(chapter: Chapter, faults: Sequence[Span]) -> list[tuple[str, int]]:
-    """Who has one, and of which kind it is: those who ask first, then those who answer, then the servers."""
-    hurt = {span.target for span in faults if not span.is_server}
+    """Return the name and group of each lane: clients first, then participants, then servers."""
+    fault_targets = {span.target for span in faults if not span.is_server}
     servers = {span.target for span in faults if span.is_server}
     answering = {name for operation in chapter.history.operations for name in operation.answered_by}
-    participants = hurt | answering | set(chapter.participants)
+    participants = fault_targets | answering | set(chapter.participants)
     clients = {operation.process for operation in chapter.history.operations} - participants
     groups = {_CLIENT: clients, _PARTICIPANT: participants, _SERVER: servers - participants - clients}
     return [(name, kind) for kind, group in groups.items() for name in sorted(group, key=by_number)]
 
 
-def _why(found: Explanation, verdict: Verdict) -> str:
-    """Whether there is an order, and what the marks mean; the verdict's sentence isn't said twice."""
+def _why(explanation: Explanation, verdict: Verdict) -> str:
+    """Return a key's caption: whether an order exists and what the marks mean. Do not repeat the verdict."""
     moments = "a diamond is a moment at which its operation can have taken effect"
-    if found.complaint is None:
+    if explanation.complaint is None:
         return f"One order explains every read: {moments}."
-    if found.complaint.outcome == "in doubt":
-        return f"No moments are marked: {found.complaint.sentence}."
-    if found.complaint.sentence in verdict.sentence:
+    if explanation.complaint.outcome == "in doubt":
+        return f"No moments are marked: {explanation.complaint.sentence}."
+    if explanation.complaint.sentence in verdict.sentence:
         why = "No order explains every read."
     else:
-        beside = " The guarantee allows that." if verdict.outcome == "held" else ""
-        why = f"Not linearizable: {found.complaint.sentence}.{beside}"
-    if not found.misfits:
+        remark = " The guarantee allows that." if verdict.outcome == "held" else ""
+        why = f"Not linearizable: {explanation.complaint.sentence}.{remark}"
+    if not explanation.misfits:
         return why
-    without = "Without the read" if len(found.misfits) == 1 else f"Without the {len(found.misfits)} reads"
+    without = (
+        "Without the read"
+        if len(explanation.misfits) == 1
+        else f"Without the {len(explanation.misfits)} reads"
+    )
     return f"{why} {without} marked with a cross, one explains the rest: {moments}."
 
 
@@ -172,45 +198,52 @@ def _told_operations(
     values: dict[tuple[str, Value, bool], int] = {}
     effects: dict[Operation, tuple[int, int]] = {}
     misfits: set[Operation] = set()
-    for found in explained.values():
-        misfits.update(found.misfits)
-        effects |= {one: (at_ns, nth) for nth, (one, at_ns) in enumerate(found.effects.items(), start=1)}
+    for explanation in explained.values():
+        misfits.update(explanation.misfits)
+        effects |= {
+            operation: (at_ns, nth)
+            for nth, (operation, at_ns) in enumerate(explanation.effects.items(), start=1)
+        }
     drawn = []
-    for one in history.operations:
-        at_ns, nth = effects.get(one, (None, None))
-        unseen = one.op == "read" and one.outcome != "ok"  # that is no null
+    for operation in history.operations:
+        at_ns, nth = effects.get(operation, (None, None))
+        unseen = (
+            operation.op == "read" and operation.outcome != "ok"
+        )  # it has no result, which differs from reading null
         drawn.append(
             {
-                "lane": place[one.process],
-                "op": "write" if one.op in ("write", "cas") else "read",
-                "key": keys[one.key],
-                "value": "?" if unseen else visible(_told_value(one)),
-                "same": values.setdefault((one.key, one.value, unseen), len(values)),
-                "version": visible(_version(*one.version)) if one.version else None,
-                "from": _ms(one.invoked_ns, start),
-                "to": None if one.returned_ns is None else _ms(one.returned_ns, start),
-                "outcome": one.outcome,
+                "lane": place[operation.process],
+                "op": "write" if operation.op in ("write", "cas") else "read",
+                "key": keys[operation.key],
+                "value": "?" if unseen else visible(_told_value(operation)),
+                "same": values.setdefault((operation.key, operation.value, unseen), len(values)),
+                "version": visible(_version(*operation.version)) if operation.version else None,
+                "from": _ms(operation.invoked_ns, start),
+                "to": None if operation.returned_ns is None else _ms(operation.returned_ns, start),
+                "outcome": operation.outcome,
                 "at": None if at_ns is None else _ms(at_ns, start),
                 "nth": nth,
-                "fits": one not in misfits,
-                "by": [place[name] for name in one.answered_by],
+                "fits": operation not in misfits,
+                "by": [place[name] for name in operation.answered_by],
             }
         )
     return drawn
 
 
-def _told_value(one: Operation) -> str:
-    value, expected = (json.dumps(value, ensure_ascii=False) for value in (one.value, one.expected))
-    return {"cas": f"{value} over {expected}", "miss": f"not {value}"}.get(one.op, value)
+def _told_value(operation: Operation) -> str:
+    value, expected = (
+        json.dumps(value, ensure_ascii=False) for value in (operation.value, operation.expected)
+    )
+    return {"cas": f"{value} over {expected}", "miss": f"not {value}"}.get(operation.op, value)
 
 
 def _version(number: int, writer: str) -> str:
-    """A version without a writer is a zxid: in hexadecimal, as the demos and ZooKeeper's own tools say it."""
+    """Format a version. One without a writer is a zxid, shown in hexadecimal as ZooKeeper's tools do."""
     return f"{number} {writer}" if writer else f"{number:#x}"
 
 
 def _known(witness: Iterable[Operation], numbers: Mapping[Operation, int]) -> list[int]:
-    """Where the guilty stand in the history; the write of the initial value stands nowhere."""
+    """Return the positions of the witness in the history, skipping the synthetic initial write."""
     return sorted(numbers[operation] for operation in witness if operation in numbers)
 
 

@@ -1,7 +1,8 @@
-"""Faults that last, out of entries that say only that one began or ended.
+"""This module pairs the events that start and end faults into intervals for the timeline.
 
-The words are those of the demos' nemesis and of the laboratory (cut, slow, crash, gone; "pause server", with
-its number). A word that isn't known is still drawn: what begins something is whatever doesn't end anything.
+It knows the event names of the demos' nemesis and of the lab, such as cut, slow, crash, gone, and "pause
+server" with a server's number. Unknown events are drawn too: any event that does not end a fault starts
+one.
 """
 
 import json
@@ -10,7 +11,8 @@ from dataclasses import dataclass, replace
 
 from app.checker.history import FaultEvent
 
-# What each ending ends; None: whatever ails the one it is said of. Healing a link starts no dead process.
+# The kinds of fault that each event ends. None means all faults of the target, except those in _SPARED: for
+# example, healing a partition does not restart a dead process.
 _ENDINGS: dict[str, frozenset[str] | None] = {
     "back": frozenset({"gone"}),
     "resume": frozenset({"pause"}),
@@ -19,7 +21,7 @@ _ENDINGS: dict[str, frozenset[str] | None] = {
     "mend": None,
 }
 _SPARED = {"heal": frozenset({"gone", "crash", "outage", "lost"}), "restart": frozenset({"gone"})}
-# What lasts until somebody ends it. Of any other word it isn't known, so without an end it is one moment.
+# These faults last until an event ends them. Any other fault without an end is drawn as an instant.
 _LASTING = frozenset(
     {"cut", "slow", "crash", "outage", "lost", "full", "fails", "gone", "pause", "partition", "kill", "stop"}
 )
@@ -28,7 +30,15 @@ _SERVER = "server"
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """Something ailed somebody from one moment to another; None if it never ended."""
+    """The interval during which one fault affected one target.
+
+    Attributes:
+        target: The name of the affected process or server, or "everybody".
+        kind: The fault, such as "cut" or "crash".
+        from_ns: The time when the fault began.
+        to_ns: The time when the fault ended, or None if it never did.
+        is_server: Whether the target is a server.
+    """
 
     target: str
     kind: str
@@ -38,44 +48,45 @@ class Span:
 
 
 def spans(faults: Iterable[FaultEvent]) -> list[Span]:
-    """In the order of their beginnings."""
+    """Return the intervals that these fault events describe, sorted by their start."""
     finished: list[Span] = []
-    open_ones: list[Span] = []
+    open_spans: list[Span] = []
     for fault in sorted(faults, key=lambda fault: fault.at_ns):
         word, _, about = fault.op.partition(" ")
         target, is_server = _target(fault, about)
         if word not in _ENDINGS:
             begun = Span(target, fault.op.removesuffix(f" {_SERVER}"), fault.at_ns, None, is_server)
-            if not any((one.target, one.kind) == (begun.target, begun.kind) for one in open_ones):
-                open_ones.append(begun)
+            if not any((span.target, span.kind) == (begun.target, begun.kind) for span in open_spans):
+                open_spans.append(begun)
             continue
-        for one in [one for one in open_ones if _ends(word, fault, one, (target, is_server))]:
-            open_ones.remove(one)
-            finished.append(replace(one, to_ns=fault.at_ns))
-    for one in open_ones:
-        lasts = one.kind.partition(" ")[0] in _LASTING
-        finished.append(one if lasts else replace(one, to_ns=one.from_ns))
+        for span in [span for span in open_spans if _ends(word, fault, span, (target, is_server))]:
+            open_spans.remove(span)
+            finished.append(replace(span, to_ns=fault.at_ns))
+    for span in open_spans:
+        lasts = span.kind.partition(" ")[0] in _LASTING
+        finished.append(span if lasts else replace(span, to_ns=span.from_ns))
     return sorted(finished, key=lambda span: span.from_ns)
 
 
 def within(found: Iterable[Span], from_ns: int, to_ns: int) -> list[Span]:
-    """Those that were there at some time between the two moments."""
-    return [one for one in found if one.from_ns <= to_ns and (one.to_ns is None or one.to_ns >= from_ns)]
+    """Return the spans that overlap the interval from ``from_ns`` to ``to_ns``."""
+    return [span for span in found if span.from_ns <= to_ns and (span.to_ns is None or span.to_ns >= from_ns)]
 
 
 def _target(fault: FaultEvent, about: str) -> tuple[str, bool]:
-    """Whom it was done to, and whether that is a server."""
-    whom = fault.value if isinstance(fault.value, str) else json.dumps(fault.value)
+    """Return the name of an event's target, and whether the target is a server."""
+    name = fault.value if isinstance(fault.value, str) else json.dumps(fault.value)
     if about.rstrip("s") == _SERVER:
-        return f"{_SERVER} {whom}", True
-    return ("everybody", False) if fault.value is None else (whom, False)
+        return f"{_SERVER} {name}", True
+    return ("everybody", False) if fault.value is None else (name, False)
 
 
-def _ends(word: str, fault: FaultEvent, one: Span, target: tuple[str, bool]) -> bool:
-    everyone = fault.value is None and one.is_server == target[1]
-    if not everyone and (one.target, one.is_server) != target:
+def _ends(word: str, fault: FaultEvent, span: Span, target: tuple[str, bool]) -> bool:
+    """Return whether the event ``fault`` ends this open span."""
+    everyone = fault.value is None and span.is_server == target[1]
+    if not everyone and (span.target, span.is_server) != target:
         return False
-    if not one.is_server and one.kind in _SPARED.get(word, frozenset()):
+    if not span.is_server and span.kind in _SPARED.get(word, frozenset()):
         return False
     ended = _ENDINGS[word]
-    return ended is None or one.kind in ended
+    return ended is None or span.kind in ended

@@ -1,1 +1,1 @@
-"""What ``equalize`` knows of pictures, by subject."""
+"""This package reads, equalizes and writes images for the ``equalize`` job."""

@@ -1,4 +1,4 @@
-"""An iPhone's HEIC: it becomes a JPEG, which resembles it most, or a PNG if it has alpha."""
+"""This module opens an iPhone's HEIC. The output is JPEG, the most similar format, or PNG for alpha."""
 
 import io
 from typing import IO
@@ -12,18 +12,26 @@ _MOST_BYTES = 65_000  # a JPEG's segment has no room for more
 
 
 def opened(file: IO[bytes]) -> tuple[Format, IO[bytes], ImageFile.ImageFile]:
-    """The output's format; a small picture with this one's metadata; and this, upright, with 8 bits."""
+    """Open a HEIC image.
+
+    Returns:
+        The output format, a one-pixel file in that format that carries the image's metadata, and the image
+            itself, upright and with 8 bits per sample.
+
+    Raises:
+        Unusable: The package pi-heif is not installed.
+    """
     try:
-        from pi_heif.as_plugin import HeifImageFile  # few need it, and it takes memory
+        from pi_heif.as_plugin import HeifImageFile  # imported late: rarely needed, and it takes memory
     except ImportError as error:
         raise Unusable("this Python lacks pi-heif, which reads an iPhone's HEIC: send a JPEG") from error
 
-    # Of several the first counts; and else it would be decoded again at every look.
+    # Use only the primary image. With several frames, it would be decoded again on every access.
     image: ImageFile.ImageFile = type("Primary", (HeifImageFile,), {"n_frames": 1})(file)
     metadata = {kind: image.info.get(kind) or b"" for kind in ("exif", "xmp", "icc_profile")}
     fitting = {kind: piece for kind, piece in metadata.items() if 0 < len(piece) < _MOST_BYTES}
     format_: Format = "PNG" if image.mode == "RGBA" else "JPEG"
-    text = PngImagePlugin.PngInfo()  # where a PNG has XMP
+    text = PngImagePlugin.PngInfo()  # a PNG stores XMP in a text chunk
     if "xmp" in fitting:
         text.add_itxt("XML:com.adobe.xmp", fitting["xmp"].decode(errors="replace"))
     Image.new(image.mode, (1, 1)).save(small := io.BytesIO(), format_, pnginfo=text, **fitting)

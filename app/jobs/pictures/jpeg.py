@@ -1,4 +1,4 @@
-"""What a JPEG is made of: segments, and between them the coded pixels (ITU-T T.81, annex B)."""
+"""This module reads and writes JPEG: segments, with coded pixels between them (ITU-T T.81, annex B)."""
 
 import io
 import re
@@ -12,42 +12,48 @@ from PIL import Image
 from app.jobs.job import Buffer, Unusable
 from app.jobs.pictures.picture import Picture
 
-# A JPEG has about ten scans. Each is one pass over the whole picture, and costs its sender only some bytes.
+# A JPEG has about ten scans. Each scan costs a pass over the whole image, but only a few bytes of file.
 _MOST_SCANS = 100
 SCAN, _END = 0xDA, 0xD9
 _END_MARKER = bytes([0xFF, _END])
-# What is no marker: a coded 0xFF, a restart, a filling byte.
+# A stuffed 0xFF, a restart marker and a fill byte do not begin a segment.
 _MARKER = re.compile(rb"\xff[^\x00\x01\xd0-\xd7\xff]")
-# Of each kind of coding: what begins with the bits of a sample, then height and width.
+# The start-of-frame markers. Their segments begin with the bits per sample, the height and the width.
 _FRAMES = {*range(0xC0, 0xD0)} - {0xC4, 0xC8, 0xCC}
-# Equalizing shows what the rounding did, so the second time it rounds little.
+# Equalization amplifies compression artefacts, so the output is encoded at high quality.
 _QUALITY = {"quality": 95, "subsampling": 0}
 
 
 def segments(content: bytes) -> Iterator[tuple[int, bytes]]:
-    """Marker and content of each segment of the picture itself; a phone puts more files behind its end."""
-    at = 2
-    while found := _MARKER.search(content, at):
-        marker, at = found[0][1], found.end()
-        length = 0 if marker == _END else int.from_bytes(content[at : at + 2], "big")
-        yield marker, content[at + 2 : at + length]
+    """Yield the marker and content of each segment. Stop at the end marker: phones append other files."""
+    offset = 2
+    while match := _MARKER.search(content, offset):
+        marker, offset = match[0][1], match.end()
+        length = 0 if marker == _END else int.from_bytes(content[offset : offset + 2], "big")
+        yield marker, content[offset + 2 : offset + length]
         if marker == _END:
             return
-        at += length
+        offset += length
 
 
 def bits(file: IO[bytes]) -> int:
-    """Of a sample; 8 if it doesn't say."""
+    """Return the bits per sample of a JPEG, or 8 if it has no frame header."""
     file.seek(0)
     return next((content[0] for marker, content in segments(file.read()) if marker in _FRAMES), 8)
 
 
 def segment(marker: int, content: bytes) -> bytes:
+    """Return an encoded segment: the marker, the length and the content."""
     return struct.pack(">BBH", 0xFF, marker, 2 + len(content)) + content
 
 
 def ended(file: IO[bytes]) -> IO[bytes]:
-    """The file; if its end marker is missing, a copy that has it. Raises Unusable."""
+    """Return the file, or a copy with an end marker if the file lacks one.
+
+    Raises:
+        Unusable: The JPEG has too many scans.
+        ValueError: The end marker is missing, and so is some of the pixel data.
+    """
     file.seek(0)
     content = file.read()
     markers = [marker for marker, _ in segments(content)]
@@ -55,9 +61,9 @@ def ended(file: IO[bytes]) -> IO[bytes]:
         raise Unusable(f"the JPEG has {scans} scans, more than the {_MOST_SCANS} that a picture can need")
     if _END in markers:
         return file
-    # If pixels are missing as well, the decoder makes them of whatever follows.
-    one, other = (_checksum(content + behind + _END_MARKER) for behind in (b"", b"\x35\xa6" * 32))
-    if one != other:
+    # If pixel data is missing too, the decoder reads on into the padding, and the two results differ.
+    unpadded, padded = (_checksum(content + padding + _END_MARKER) for padding in (b"", b"\x35\xa6" * 32))
+    if unpadded != padded:
         raise ValueError("the pixels end too early")
     return io.BytesIO(content + _END_MARKER)
 
@@ -68,6 +74,7 @@ def _checksum(content: bytes) -> int:
 
 
 def write(out: IO[bytes], picture: Picture, pieces: Iterable[Buffer]) -> None:
+    """Join pieces of raw rows and write them to ``out`` as a JPEG with the preserved metadata."""
     mode, top = picture.mode, 0
     canvas = Image.new(mode, (picture.width, picture.height))
     for piece in pieces:

@@ -1,7 +1,8 @@
-"""Which pictures can be equalized: the formats, the sizes, and for a TIFF what its tags may say.
+"""This module decides which images can be equalized, by their size, page count and TIFF tags.
 
-Pillow opens more TIFFs than it reads right. What stands here is what a sweep over all kinds has shown to be
-exact (docs/jobs.md); every other kind is refused with a sentence that names it.
+Pillow opens some kinds of TIFF that it does not decode correctly. The tables here list the kinds that a
+sweep over all kinds showed to be exact (docs/jobs.md). Every other kind is rejected with a message that
+names it.
 """
 
 import math
@@ -12,14 +13,15 @@ from app.jobs.job import Unusable
 from app.jobs.pictures import tiff
 from app.jobs.pictures.tiff import Directory
 
-# While it is decoded, a grey picture takes up to 4 bytes a pixel (16 bits, or a progressive JPEG's
-# coefficients beside it): 400 MB.
+# Decoding a grey image takes up to 4 bytes per pixel (16-bit samples, or the coefficients of a progressive
+# JPEG), which is 400 MB at this limit.
 MOST_PIXELS = 100_000_000
-# A colour picture takes 4: a phone's of 50 megapixels (8,192 x 6,144) fits. What takes up to 8 more beside
-# them, a progressive CMYK JPEG, say, may need more than a pod has, and is then told so.
+# A colour image takes 4 bytes per pixel. The limit admits a 50-megapixel phone photo (8,192 x 6,144). Some
+# kinds, such as progressive CMYK JPEG, take up to 8 more bytes per pixel. They may exceed a pod's memory, and
+# the user is then told so.
 MOST_COLOUR_PIXELS = 51_000_000
-MOST_PAGES_COUNTED = 10  # to say how many there are; each one's header may be long
-_MOST_DIRECTORIES = 100  # with reduced copies and masks
+MOST_PAGES_COUNTED = 10  # the error message counts only this far, because each header may be long
+_MOST_DIRECTORIES = 100  # including reduced copies and masks
 
 # PhotometricInterpretation: its name, and how many samples of a pixel are its colour.
 _PHOTOMETRIC = {
@@ -30,7 +32,7 @@ _PHOTOMETRIC = {
 _FORMATS = {1: "unsigned", 2: "signed", 3: "floating-point", 4: "undefined", 5: "complex", 6: "complex"}
 _EXTRA = {0: "an unspecified sample", 1: "premultiplied alpha", 2: "alpha"}
 _PREMULTIPLIED, _ALPHA = (1,), (2,)
-# PhotometricInterpretation, BitsPerSample, ExtraSamples: of unsigned whole numbers.
+# The supported (PhotometricInterpretation, BitsPerSample, ExtraSamples), for unsigned integer samples.
 _READ_RIGHT = {
     *((0, bits, ()) for bits in (1, 2, 4, 8, 16)),
     *((1, bits, ()) for bits in (1, 2, 4, 8, 12, 16)), (1, 8, _ALPHA),
@@ -42,24 +44,29 @@ _READ_RIGHT = {
 # Each sample in a plane of its own (PlanarConfiguration 2).
 _READ_RIGHT_IN_PLANES = {(2, 8, ()), (2, 8, _ALPHA), (5, 8, ())}
 _YCBCR, _JPEG = 6, 7
-# Compression -> name. Of the fax codes, LZW, Deflate, PackBits, LZMA and Zstandard nothing is lost.
+# Compression -> name. All except JPEG are lossless.
 _COMPRESSIONS = {
     1: "none", 2: "fax", 3: "fax", 4: "fax", 5: "LZW", _JPEG: "JPEG", 8: "Deflate", 32773: "PackBits",
     32946: "Deflate", 34925: "LZMA", 50000: "Zstandard",
 }  # fmt: skip
-# With these libtiff knows Predictor 2, differences between neighbours. With others it takes them for levels.
+# libtiff undoes Predictor 2 (differences between neighbours) only for these compressions. With others it
+# would return the differences as levels.
 _PREDICTED = {5, 8, 32946, 34925, 50000}
 _PREDICTORS = {2: "horizontal predictor", 3: "floating-point predictor"}
 
 
 def refused(format_: str, kind: str) -> Unusable:
-    """``kind``: in words."""
+    """Return the error that rejects an unsupported kind of image. ``kind`` describes it in words."""
     what = f"the {format_} is of a kind that can't be equalized ({kind})"
     return Unusable(f"{what}: save it as plain grey or RGB of 8 or 16 bits")
 
 
 def check_size(width: int, height: int, channels: int, tile: tuple[int, int] = (0, 0)) -> None:
-    """``tile``: a TIFF's, which is decoded whole, even where it is larger than the picture."""
+    """Raise Unusable if an image has too many pixels.
+
+    ``tile`` is the size of a TIFF's tiles. It is limited too, because a tile is decoded completely even if
+    it is larger than the image.
+    """
     most = MOST_PIXELS if channels == 1 else MOST_COLOUR_PIXELS
     if max(width * height, math.prod(tile)) > most:
         size, kind = f"{width:,} x {height:,} pixels", "grey" if channels == 1 else "colour"
@@ -67,22 +74,27 @@ def check_size(width: int, height: int, channels: int, tile: tuple[int, int] = (
 
 
 def check_pages(number: int) -> None:
+    """Raise Unusable if a file contains more than one image."""
     if number > 1:
         many = f"over {MOST_PAGES_COUNTED}" if number > MOST_PAGES_COUNTED else str(number)
         raise Unusable(f"the file has {many} pictures: send one")
 
 
 def only_page(file: IO[bytes]) -> tuple[int, Directory]:
-    """A TIFF's one picture: its place, and its tags. A reduced copy or a mask is none. Raises Unusable."""
-    found: list[tuple[int, Directory]] = []
+    """Return the index and the tags of a TIFF's only image. Reduced copies and masks do not count.
+
+    Raises:
+        Unusable: The file has several images, is a camera's raw file, or is of an unsupported kind.
+    """
+    pages: list[tuple[int, Directory]] = []
     for place, page in enumerate(islice(tiff.directories(file), _MOST_DIRECTORIES)):
-        if found and _is_beside(found[0][1]):
-            found = []  # what came first was only a copy
-        if not found or not _is_beside(page):
-            found.append((place, page))
-    check_pages(len(found))
-    place, page = found[0]
-    if _is_beside(page) and tiff.SUB_IFDS in page.values:  # DNG, NEF: what stands first is a thumbnail
+        if pages and _is_beside(pages[0][1]):
+            pages = []  # the earlier directory was only a reduced copy or a mask
+        if not pages or not _is_beside(page):
+            pages.append((place, page))
+    check_pages(len(pages))
+    place, page = pages[0]
+    if _is_beside(page) and tiff.SUB_IFDS in page.values:  # DNG and NEF files begin with a thumbnail
         raise refused("TIFF", "a camera's raw picture")
     if not _is_read_right(page):
         raise refused("TIFF", named(page))
@@ -90,7 +102,10 @@ def only_page(file: IO[bytes]) -> tuple[int, Directory]:
 
 
 def _is_beside(page: Directory) -> bool:
-    """Bit 0 is a reduced copy, bit 2 a mask; in the old tag, 2 is a reduced copy."""
+    """Return whether a directory is a reduced copy or a mask.
+
+    In NewSubfileType, bit 0 marks a reduced copy and bit 2 a mask. In the old tag, 2 marks a reduced copy.
+    """
     return bool(page.number(tiff.SUBFILE, 0) & 0b101) or page.number(tiff.OLD_SUBFILE, 1) == 2
 
 
@@ -99,7 +114,7 @@ def _is_read_right(page: Directory) -> bool:
     extra = extra_samples(page)
     compression, predictor = page.number(tiff.COMPRESSION, 1), page.number(tiff.PREDICTOR, 1)
     in_planes = page.number(tiff.PLANES, 1) == 2 and page.number(tiff.SAMPLES, 1) > 1
-    odd_header = page.order == ">" and page.version == 43  # which Pillow takes for another
+    odd_header = page.order == ">" and page.version == 43  # Pillow misreads a big-endian BigTIFF header
     return (
         not odd_header
         and not _is_sparse(page)
@@ -114,31 +129,34 @@ def _is_read_right(page: Directory) -> bool:
 
 
 def _is_sparse(page: Directory) -> bool:
-    """Whether strips or tiles are left out, as GDAL does with those that are empty."""
+    """Return whether strips or tiles are omitted, as GDAL does with empty ones."""
     return 0 in page.numbers(tiff.OFFSETS) or 0 in page.numbers(tiff.TILE_OFFSETS)
 
 
 def extra_samples(page: Directory) -> tuple[int, ...]:
-    """What a pixel has beside its colour. Many writers leave the tag out where it is alpha."""
-    unsaid = (page.number(tiff.PHOTOMETRIC, 0), page.number(tiff.SAMPLES, 1)) == (2, 4)
-    return page.numbers(tiff.EXTRA_SAMPLES) or (_ALPHA if unsaid else ())
+    """Return the kinds of a pixel's samples other than colour, as the ExtraSamples tag gives them.
+
+    Many writers omit the tag for RGB with alpha, so a fourth RGB sample defaults to alpha.
+    """
+    implies_alpha = (page.number(tiff.PHOTOMETRIC, 0), page.number(tiff.SAMPLES, 1)) == (2, 4)
+    return page.numbers(tiff.EXTRA_SAMPLES) or (_ALPHA if implies_alpha else ())
 
 
 def named(page: Directory) -> str:
-    """A TIFF's kind, in words."""
+    """Describe the kind of a TIFF in words, for the message that rejects it."""
     photometric, compression = page.number(tiff.PHOTOMETRIC, 0), page.number(tiff.COMPRESSION, 1)
     samples, predictor = page.number(tiff.SAMPLES, 1), page.number(tiff.PREDICTOR, 1)
     colour, number = _PHOTOMETRIC.get(photometric, (f"colours of kind {photometric}", samples))
-    unsaid = (0,) * min(samples - number, 1)
-    extra = [_EXTRA.get(kind, "another sample") for kind in extra_samples(page) or unsaid]
+    undeclared = (0,) * min(samples - number, 1)
+    extra = [_EXTRA.get(kind, "another sample") for kind in extra_samples(page) or undeclared]
     bits = "/".join(map(str, sorted({*page.numbers(tiff.BITS, 1)})))
-    formats = "/".join(_FORMATS.get(one, "odd") for one in sorted({*page.numbers(tiff.SAMPLE_FORMAT, 1)}))
-    said = [" and ".join([colour, *extra]), f"{bits}-bit {formats}"]
-    said += ["in planes"] if page.number(tiff.PLANES, 1) == 2 else []
-    said += [_COMPRESSIONS.get(compression, f"compression {compression}")] if compression != 1 else []
-    said += [_PREDICTORS.get(predictor, "odd predictor")] if predictor != 1 else []
-    said += ["bits in reverse"] if page.number(tiff.FILL_ORDER, 1) == 2 else []
-    said += ["with parts left out"] if _is_sparse(page) else []
-    said += ["big-endian"] if page.order == ">" else []
-    said += ["BigTIFF"] if page.version == 43 else []
-    return ", ".join(said)
+    formats = "/".join(_FORMATS.get(code, "odd") for code in sorted({*page.numbers(tiff.SAMPLE_FORMAT, 1)}))
+    features = [" and ".join([colour, *extra]), f"{bits}-bit {formats}"]
+    features += ["in planes"] if page.number(tiff.PLANES, 1) == 2 else []
+    features += [_COMPRESSIONS.get(compression, f"compression {compression}")] if compression != 1 else []
+    features += [_PREDICTORS.get(predictor, "odd predictor")] if predictor != 1 else []
+    features += ["bits in reverse"] if page.number(tiff.FILL_ORDER, 1) == 2 else []
+    features += ["with parts left out"] if _is_sparse(page) else []
+    features += ["big-endian"] if page.order == ">" else []
+    features += ["BigTIFF"] if page.version == 43 else []
+    return ", ".join(features)

@@ -1,7 +1,7 @@
-"""The arithmetic: how many pixels have each level, which new one each gets, and the new pixels.
+"""This module does the arithmetic of equalization: the histogram, the look-up table and the new pixels.
 
-A level is a grey value or, in colour, the luminance (ITU-R BT.601). All three colours of a pixel move by as
-much as its luminance does, so it keeps its hue; alpha stays as it is.
+A pixel's *level* is its grey value or, in a colour image, its luminance (ITU-R BT.601). All three colour
+samples of a pixel change by the same amount as its luminance, which preserves the hue. Alpha is unchanged.
 """
 
 from collections.abc import Iterator
@@ -14,8 +14,8 @@ from PIL import Image
 from app.jobs.job import Buffer
 from app.jobs.pictures.picture import Picture
 
-PART_PX = 1 << 18  # at once: enough for the calls not to count, few enough for the processor's cache
-# Red, green and blue of the luminance, in 1/65536: with 16 bits a sample the sum just fits into 32.
+PART_PX = 1 << 18  # pixels per batch: enough to amortize call overhead, few enough for the CPU cache
+# Luminance weights of red, green and blue, in 1/65536. For 16-bit samples the sum just fits in 32 bits.
 _WEIGHTS = (19595, 38470, 7471)
 
 Pixels = npt.NDArray[np.unsignedinteger[Any]]
@@ -23,7 +23,7 @@ Levels = npt.NDArray[np.int64]
 
 
 def histogram(picture: Picture, piece: Buffer) -> Levels:
-    """How many pixels have each level: 256 or 65536 entries."""
+    """Return the number of pixels at each level in a piece, as 256 or 65,536 counts."""
     counts: Levels = np.zeros(_top(picture) + 1, dtype=np.int64)
     for pixels in _parts(picture, piece):
         if picture.bits == 8:  # Pillow counts four times as fast as bincount
@@ -34,57 +34,65 @@ def histogram(picture: Picture, piece: Buffer) -> Levels:
 
 
 def look_up_table(counts: Levels) -> Levels:
-    """The new level of each: ``(cdf - min) * top / (max - min)``, truncated, where the cdf isn't zero.
+    """Return the new level for each old level, given the histogram of the whole image.
 
-    That is the course's definition. A picture of one single level has nothing to spread and stays as it is.
+    The course defines it as ``(cdf - min) * top / (max - min)``, truncated, over the levels whose
+    cumulative count ``cdf`` is not zero. An image with only one level is left unchanged.
     """
     top = len(counts) - 1
     cdf = np.cumsum(counts)
     lowest, highest = cdf[np.flatnonzero(cdf)[0]], cdf[-1]
     if lowest == highest:
         return np.arange(top + 1)
-    # Of whole numbers: float64 rounds a quotient by far less than it takes to reach the next whole number.
+    # Integer division equals truncated float64 division here: rounding never reaches the next integer.
     return np.where(cdf > 0, (cdf - lowest) * top // (highest - lowest), 0)
 
 
 def equalized(picture: Picture, piece: Buffer, table: bytes) -> Buffer:
-    """``table``: as many levels as there are, each as large as a sample, little endian."""
+    """Return the pixels of a piece with their new levels.
+
+    Args:
+        picture: The layout of the pixels.
+        piece: Complete rows of raw pixels.
+        table: The new level for each old level, as little-endian integers of the size of a sample.
+    """
     if picture.pixel_bytes == 1:
         return _translated(piece, table)
     new_levels = np.frombuffer(table, f"<u{picture.bits // 8}")
-    made = np.empty((len(piece) // picture.pixel_bytes, picture.channels), picture.sample)
+    output = np.empty((len(piece) // picture.pixel_bytes, picture.channels), picture.sample)
     done = 0
     for pixels in _parts(picture, piece):
-        part = made[done : done + len(pixels)]
+        part = output[done : done + len(pixels)]
         done += len(pixels)
         levels = _levels(picture, pixels)
         new = np.take(new_levels, levels)
         if picture.channels <= 2:
             part[:], part[:, 0] = pixels, new
             continue
-        # Up and then down, of which each pixel needs one: so no wider numbers are needed, which take longer.
-        higher, by = np.maximum(new, levels), np.zeros_like(pixels)
-        by[:, 0] = by[:, 1] = by[:, 2] = higher - levels
-        np.add(np.minimum(pixels, _top(picture) - by), by, out=part)
-        by[:, 0] = by[:, 1] = by[:, 2] = higher - new
-        np.subtract(np.maximum(part, by), by, out=part)
-    return made.data.cast("B")
+        # Do a saturating addition and then a saturating subtraction, of which each pixel needs only one. This
+        # avoids a wider integer type, which would be slower.
+        higher, shift = np.maximum(new, levels), np.zeros_like(pixels)
+        shift[:, 0] = shift[:, 1] = shift[:, 2] = higher - levels
+        np.add(np.minimum(pixels, _top(picture) - shift), shift, out=part)
+        shift[:, 0] = shift[:, 1] = shift[:, 2] = higher - new
+        np.subtract(np.maximum(part, shift), shift, out=part)
+    return output.data.cast("B")
 
 
 def _top(picture: Picture) -> int:
-    """The highest level."""
+    """Return the highest possible level."""
     return (1 << picture.bits) - 1
 
 
 def _parts(picture: Picture, piece: Buffer) -> Iterator[Pixels]:
-    """A piece bit by bit, of shape (pixels, channels): no pixel depends on another."""
+    """Yield a piece in batches of shape (pixels, channels). Rows do not matter: pixels are independent."""
     pixels = np.frombuffer(piece, picture.sample).reshape(-1, picture.channels)
     for start in range(0, len(pixels), PART_PX):
         yield pixels[start : start + PART_PX].astype(picture.sample.newbyteorder("="), copy=False)
 
 
 def _levels(picture: Picture, pixels: Pixels) -> Pixels:
-    """Of each pixel: its grey, or its luminance."""
+    """Return the grey value or luminance of each pixel."""
     if picture.channels <= 2:
         return pixels[:, 0]
     if picture.bits == 8:
@@ -94,15 +102,15 @@ def _levels(picture: Picture, pixels: Pixels) -> Pixels:
 
 
 def _grey(picture: Picture, pixels: Pixels) -> Image.Image:
-    """Of 8 bits: Pillow's luminance is the same, to the bit, in a tenth of the time."""
-    # Its annotation doesn't know memoryview, which it takes like any buffer.
+    """Return the levels of 8-bit pixels. Pillow computes exactly the same luminance, ten times as fast."""
+    # Pillow accepts any buffer, although its annotation omits memoryview.
     data, size = cast(bytes, pixels.data.cast("B")), (len(pixels), 1)
     image = Image.frombuffer(picture.mode, size, data, "raw", picture.mode, 0, 1)
     return image if picture.channels == 1 else image.convert("L")
 
 
 def _translated(piece: Buffer, table: bytes) -> Buffer:
-    """Each byte looked up: faster by ``translate`` than by numpy's take or Pillow's point."""
+    """Look up each byte in the table. ``translate`` is faster than numpy's take or Pillow's point."""
     view, new = memoryview(piece), bytearray(len(piece))
     for i in range(0, len(new), PART_PX):  # in parts that stay in the processor's cache
         new[i : i + PART_PX] = bytes(view[i : i + PART_PX]).translate(table)

@@ -1,4 +1,4 @@
-"""What all tasks have to know of a picture."""
+"""This module defines the description of an image that all tasks of an ``equalize`` job share."""
 
 from base64 import b64decode
 from typing import Any, Literal
@@ -8,44 +8,60 @@ from pydantic import BaseModel, PositiveInt
 
 from app.jobs.files import Format
 
-# Of those that are compressed: few, so that all steps find them in the processor's cache.
+# The number of rows to compress at once. It is small so that they stay in the CPU cache for all steps.
 ROWS_AT_ONCE = 16
 
 
 class Picture(BaseModel, frozen=True, extra="forbid"):
-    """As JSON in the job's plan.
+    """The layout and metadata of an image. It is stored as JSON in the job's plan.
 
-    A piece of it holds whole rows, pixel by pixel, each sample as the output file has it.
+    A piece of the image holds complete rows, pixel by pixel, with each sample as the output file stores it.
+
+    Attributes:
+        format: The format of the output. The input has the same format, unless it is HEIC.
+        width: The width in pixels.
+        height: The height in pixels.
+        channels: The samples per pixel: 1 for grey, 2 for grey and alpha, 3 for RGB, 4 for RGB and alpha.
+        bits: The bits per sample.
+        order: The byte order of 16-bit samples: "<" for little-endian, ">" for big-endian.
+        compressed: Whether a TIFF is compressed. PNG and JPEG are always compressed, and ignore this field.
+        piece_rows: The rows in each piece. The last piece may have fewer.
+        dpi: The horizontal and vertical resolution of a JPEG.
+        kept: The metadata to preserve, encoded for the output format and then in base64.
     """
 
-    format: Format  # of the input and of the output
+    format: Format
     width: PositiveInt
     height: PositiveInt
-    channels: Literal[1, 2, 3, 4]  # samples a pixel: grey, grey and alpha, RGB, RGB and alpha
-    bits: Literal[8, 16] = 8  # of a sample
-    order: Literal["<", ">"] = "<"  # of the bytes of a sample of 16 bits
-    compressed: bool = False  # a TIFF's; a PNG and a JPEG always are
-    piece_rows: PositiveInt = 1  # of each piece but the last, which may have fewer
-    dpi: tuple[float, float] | None = None  # a JPEG's, horizontally and vertically
-    kept: str = ""  # the metadata that is kept, in base64, as the format writes it
+    channels: Literal[1, 2, 3, 4]
+    bits: Literal[8, 16] = 8
+    order: Literal["<", ">"] = "<"
+    compressed: bool = False
+    piece_rows: PositiveInt = 1
+    dpi: tuple[float, float] | None = None
+    kept: str = ""
 
     @property
     def metadata(self) -> bytes:
+        """The metadata to preserve, encoded for the output format."""
         return b64decode(self.kept)
 
     @property
     def sample(self) -> np.dtype[Any]:
+        """The numpy type of one sample."""
         return np.dtype(f"{self.order}u{self.bits // 8}")
 
     @property
     def mode(self) -> str:
-        """What Pillow calls such pixels, if they have 8 bits a sample."""
+        """The Pillow mode for these channels at 8 bits per sample."""
         return ("L", "LA", "RGB", "RGBA")[self.channels - 1]
 
     @property
     def pixel_bytes(self) -> int:
+        """The size of one pixel in bytes."""
         return self.channels * self.bits // 8
 
     @property
     def row_bytes(self) -> int:
+        """The size of one row in bytes."""
         return self.width * self.pixel_bytes

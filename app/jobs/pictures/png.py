@@ -1,4 +1,4 @@
-"""What a PNG is made of: chunks, each with its checksum; the pixels are one zlib stream (RFC 2083)."""
+"""This module reads and writes PNG: checksummed chunks, with the pixels in one zlib stream (RFC 2083)."""
 
 import io
 import struct
@@ -13,18 +13,20 @@ from app.jobs.job import Buffer
 from app.jobs.pictures.picture import ROWS_AT_ONCE, Picture
 
 _SIGNATURE = b"\x89PNG\r\n\x1a\n"
-# Transparency and frames: a reader may skip them, but then shows another picture.
+# Transparency and animation chunks are optional for a reader, but skipping them changes the image.
 _OF_THE_PIXELS = (b"tRNS", b"acTL", b"fcTL", b"fdAT")
-_COLOUR_TYPES = {1: 0, 2: 4, 3: 2, 4: 6}  # channels -> as the header names it
+_COLOUR_TYPES = {1: 0, 2: 4, 3: 2, 4: 6}  # channels -> colour type in the header
 _BLOCK_BYTES = 1 << 20
-_SUB = 1  # the filter: each byte less the one of the pixel to its left
+_SUB = 1  # the Sub filter: each byte minus the same byte of the pixel to its left
 _BASE = 65521  # of Adler-32
 
 
 def chunks(file: IO[bytes], most_bytes: int) -> Iterator[tuple[bytes, bytes]]:
-    """Kind and content of those that have at most ``most_bytes``, without a damaged text or the like.
+    """Yield the type and content of each chunk of at most ``most_bytes``. Skip damaged optional chunks.
 
-    Raises struct.error or ValueError if any that the pixels need is damaged.
+    Raises:
+        ValueError: A chunk that the pixels depend on is damaged.
+        struct.error: The file is truncated.
     """
     file.seek(len(_SIGNATURE))
     kind = b""
@@ -43,19 +45,24 @@ def chunks(file: IO[bytes], most_bytes: int) -> Iterator[tuple[bytes, bytes]]:
 
 
 def mended(file: IO[bytes]) -> IO[bytes]:
-    """A copy with all chunks that are sound. Raises as :func:`chunks`."""
+    """Return a copy of the file without its damaged optional chunks. Raises as :func:`chunks` does."""
     return io.BytesIO(_SIGNATURE + b"".join(chunk(*each) for each in chunks(file, sys.maxsize)))
 
 
 def chunk(kind: bytes, content: Buffer) -> bytes:
+    """Return an encoded chunk: the length, the type, the content and the CRC-32."""
     crc = zlib.crc32(content, zlib.crc32(kind))
     return b"".join([struct.pack(">I", len(content)), kind, content, struct.pack(">I", crc)])
 
 
 def encoded(picture: Picture, piece: Buffer) -> Buffer:
-    """Rows as their part of the one zlib stream, behind their Adler-32 and their length."""
-    rows, made = np.frombuffer(piece, np.uint8).reshape(-1, picture.row_bytes), bytearray(8)
-    # Of the differences in a photo, zlib finds nothing but runs that is worth its while.
+    """Filter and compress a piece's rows as one part of the image's zlib stream.
+
+    Returns:
+        The Adler-32 and the length of the filtered rows, in 4 bytes each, followed by the compressed data.
+    """
+    rows, output = np.frombuffer(piece, np.uint8).reshape(-1, picture.row_bytes), bytearray(8)
+    # In a filtered photo, only runs are worth zlib's time to search for.
     deflate = zlib.compressobj(wbits=-zlib.MAX_WBITS, strategy=zlib.Z_RLE)
     checksum = 1
     for top in range(0, len(rows), ROWS_AT_ONCE):
@@ -65,19 +72,22 @@ def encoded(picture: Picture, piece: Buffer) -> Buffer:
         filtered[:, 1:] = part
         filtered[:, 1 + picture.pixel_bytes :] -= part[:, : -picture.pixel_bytes]
         checksum = zlib.adler32(filtered.data, checksum)
-        made += deflate.compress(filtered.data)
-    struct.pack_into(">II", made, 0, checksum, len(rows) * (1 + picture.row_bytes))
-    return made + deflate.flush(zlib.Z_SYNC_FLUSH)
+        output += deflate.compress(filtered.data)
+    struct.pack_into(">II", output, 0, checksum, len(rows) * (1 + picture.row_bytes))
+    return output + deflate.flush(zlib.Z_SYNC_FLUSH)
 
 
-squeezed = encoded  # its name in 10.1, for jobs that were copied from there
+squeezed = encoded  # the name in release 10.1, kept for jobs copied from that release
 
 
 def write(out: IO[bytes], picture: Picture, pieces: Iterable[Buffer]) -> None:
-    """``pieces``: each as :func:`encoded` made it; so nothing is left to compress here."""
+    """Write a PNG from pieces that :func:`encoded` has already compressed.
+
+    The Adler-32 of the whole stream is combined from the checksums of the pieces.
+    """
     colour_type = _COLOUR_TYPES[picture.channels]
-    about = struct.pack(">IIBBBBB", picture.width, picture.height, picture.bits, colour_type, 0, 0, 0)
-    out.write(_SIGNATURE + chunk(b"IHDR", about) + picture.metadata + chunk(b"IDAT", b"\x78\x01"))
+    header = struct.pack(">IIBBBBB", picture.width, picture.height, picture.bits, colour_type, 0, 0, 0)
+    out.write(_SIGNATURE + chunk(b"IHDR", header) + picture.metadata + chunk(b"IDAT", b"\x78\x01"))
     low, high = 1, 0  # the two sums of Adler-32
     for piece in pieces:
         checksum, length = struct.unpack_from(">II", piece)

@@ -1,4 +1,4 @@
-"""How a picture is opened, and cut into bands of rows."""
+"""This module opens and validates images, makes thumbnails, and divides pixels into bands of rows."""
 
 import errno
 import mmap
@@ -13,7 +13,7 @@ from typing import IO
 import numpy as np
 from PIL import ExifTags, Image, ImageFile, ImageOps, ImagePalette, TiffImagePlugin, UnidentifiedImageError
 
-# By name, so that Pillow doesn't load all its formats to find these two.
+# Import these plugins explicitly, so that Pillow does not load all its formats to find them.
 from PIL import JpegImagePlugin, PngImagePlugin  # noqa: F401 isort:skip
 
 from app.jobs.files import HEIC, Format, format_of, kind_of
@@ -21,59 +21,76 @@ from app.jobs.job import Piece, Unusable
 from app.jobs.pictures import heic, jpeg, kinds, png, tiff
 from app.jobs.pictures.picture import Picture
 
-# Pillow's own limit is a warning, which no user would see. Ours are below, and checked before any decoding.
+# Pillow's limit is a warning that no user would see. kinds.check_size applies ours before any decoding.
 Image.MAX_IMAGE_PIXELS = None
-# libtiff reads all TIFFs, then; Pillow's own reader garbles uncompressed tiles of 16 bits a sample.
+# Use libtiff for all TIFFs. Pillow's own reader garbles uncompressed tiles with 16-bit samples.
 TiffImagePlugin.READ_LIBTIFF = True
-# What Pillow's list of kinds lacks: white-is-0 grey of 16 bits, big-endian.
+# Add a kind that Pillow's table lacks: big-endian 16-bit grey in which 0 is white.
 TiffImagePlugin.OPEN_INFO[b"MM", 0, (1,), 1, (16,), ()] = "I;16B", "I;16B"
-# A compressed text or profile of 1 MiB and more is no damage: Photoshop's and scanners' are.
+# Allow compressed texts and profiles of 1 MiB and more, which Photoshop and scanners write.
 PngImagePlugin.MAX_TEXT_CHUNK = PngImagePlugin.MAX_TEXT_MEMORY
 
-# Wide on purpose: for damaged files Pillow raises whatever its parsers run into, and names no list of it.
+# The errors that a damaged file can cause. The list is broad because Pillow documents none, and raises
+# whatever its parsers run into.
 HOSTILE = (
     OSError, SyntaxError, ValueError, struct.error, EOFError, TypeError, LookupError, ArithmeticError,
     AttributeError, AssertionError, RuntimeError, zlib.error, Image.DecompressionBombError,
 )  # fmt: skip
-_START_BYTES = 512  # where it can be seen what a file is
-_NO_MEMORY = "decoder error -9", " bytes failed"  # for a strip or tile of a TIFF; for a HEIC
+_START_BYTES = 512  # enough to detect a file's type
+_NO_MEMORY = "decoder error -9", " bytes failed"  # out-of-memory messages of the TIFF and HEIC decoders
 # Pillow's mode -> samples a pixel in the output, without a transparent level.
 _CHANNELS = {
     "1": 1, "L": 1, "I;16": 1, "I;16B": 1, "LA": 2, "RGB": 3, "P": 3, "CMYK": 3, "YCbCr": 3, "RGBA": 4,
 }  # fmt: skip
-# Pillow spreads the levels of 2 and 4 bits over 8, and leaves the transparent one as it was.
+# Pillow scales 2-bit and 4-bit levels to 8 bits, but does not scale the transparent level.
 _SPREAD = {"L;2": 85, "L;4": 17}
 
 
 @contextmanager
 def blaming(format_: str) -> Iterator[None]:
-    """What goes wrong here is the file's fault, unless the system says otherwise (a full disk, say)."""
+    """Convert decoding errors in the ``with`` block to Unusable, which reports the file as damaged.
+
+    System errors, such as a full disk, propagate unchanged. A decoder's lack of memory becomes MemoryError.
+    """
     try:
         yield
     except HOSTILE as error:
-        # Pillow's own OSErrors have no number; an absurd offset in a file is an invalid argument to seek.
+        # Pillow's own OSErrors have no errno. EINVAL comes from seeking to an absurd offset in the file.
         if isinstance(error, OSError) and error.errno not in (None, errno.EINVAL):
             raise
         if "memory" in str(error) or str(error).endswith(_NO_MEMORY):
-            raise MemoryError from error  # one of Pillow's decoders has said so in its own way
+            raise MemoryError from error  # a decoder reported it with another exception type
         raise Unusable(f"the {format_} is truncated or damaged") from error
 
 
 @dataclass(frozen=True, slots=True)
 class Opened:
-    """A picture whose header has been read; nothing is decoded yet."""
+    """An image whose header has been read, but whose pixels are not decoded yet.
+
+    Attributes:
+        file: The image file. For HEIC it is a substitute that holds only the metadata.
+        image: Pillow's image object.
+        picture: The description of the output, as far as the header determines it.
+        page: The tags of a TIFF. It is empty for other formats.
+    """
 
     file: IO[bytes]
     image: ImageFile.ImageFile
-    picture: Picture  # what the output will be, as far as the header says it
-    page: tiff.Directory  # a TIFF's tags
+    picture: Picture
+    page: tiff.Directory
 
 
 @contextmanager
 def opened(file: IO[bytes], *, to_decode: bool = False) -> Iterator[Opened]:
-    """The picture, until the block ends. Raises Unusable, also for what goes wrong within the block.
+    """Open and validate an image, and yield it for the duration of the ``with`` block.
 
-    ``to_decode``: also look at what the header doesn't say.
+    Args:
+        file: The image file, positioned at its start.
+        to_decode: Whether the caller will decode the pixels. A JPEG is then also checked beyond its header.
+
+    Raises:
+        Unusable: The file is empty, unsupported or damaged. Decoding errors inside the block are converted
+            to this error too.
     """
     start = file.read(_START_BYTES)
     if not start:
@@ -102,7 +119,7 @@ def _open(file: IO[bytes], format_: Format, place: int, page: tiff.Directory) ->
     try:
         image = Image.open(file, formats=(format_,))
     except UnidentifiedImageError:
-        # It may be sound, and of a kind that Pillow doesn't know.
+        # The file may be valid, but of a kind that Pillow does not support.
         if format_ == "TIFF":
             raise kinds.refused(format_, kinds.named(page)) from None
         if format_ == "JPEG" and (bits := jpeg.bits(file)) != 8:
@@ -113,12 +130,14 @@ def _open(file: IO[bytes], format_: Format, place: int, page: tiff.Directory) ->
     if place:
         image.seek(place)
     colours = page.numbers(tiff.COLOUR_MAP)
-    if image.mode == "P" and colours and max(colours) < 256:  # some writers' have 8 bits, and not 16
+    # some writers use 8-bit palettes instead of 16-bit
+    if image.mode == "P" and colours and max(colours) < 256:
         image.palette = ImagePalette.raw("RGB;L", bytes(colours))
     return image
 
 
 def _looked_at(image: ImageFile.ImageFile, format_: Format, page: tiff.Directory) -> Picture:
+    """Check an image's size and page count, and describe the output from its header."""
     (width, height), mode = image.size, raw_mode(image)
     channels = 2 if mode.startswith("LA") else _CHANNELS[image.mode]
     if "transparency" in image.info:
@@ -143,21 +162,21 @@ def _looked_at(image: ImageFile.ImageFile, format_: Format, page: tiff.Directory
 
 
 def raw_mode(image: ImageFile.ImageFile) -> str:
-    """How Pillow takes the samples that come from the decoder: "RGB", or "RGB;16B"."""
+    """Return Pillow's raw mode, the layout of the samples from the decoder, such as "RGB" or "RGB;16B"."""
     arguments = image.tile[0].args if image.tile else image.mode
     return str(arguments[0] if isinstance(arguments, tuple) else arguments)
 
 
 def reopened(source: Opened) -> ImageFile.ImageFile:
-    """The same image once more, not decoded yet."""
+    """Open the same image again, so that it can be decoded a second time."""
     return _open(source.file, source.picture.format, source.image.tell(), source.page)
 
 
 def thumbnail(source: Opened, most_px: int) -> Image.Image:
-    """As a person sees it, with no side longer than ``most_px``."""
+    """Return an upright 8-bit thumbnail with no side longer than ``most_px``."""
     image = source.image
-    image.draft(None, (most_px, most_px))  # a JPEG is decoded as small as that, for an eighth of the time
-    image.thumbnail((most_px, most_px), Image.Resampling.BOX, reducing_gap=None)  # 16 bits know no other way
+    image.draft(None, (most_px, most_px))  # decoding a JPEG at reduced size takes an eighth of the time
+    image.thumbnail((most_px, most_px), Image.Resampling.BOX, reducing_gap=None)  # required for 16 bits
     if image.mode.startswith("I;16"):
         levels = (np.asarray(image) >> 8).astype(np.uint8)
         return Image.fromarray(255 - levels if source.page.number(tiff.PHOTOMETRIC, 1) == 0 else levels)
@@ -165,16 +184,17 @@ def thumbnail(source: Opened, most_px: int) -> Image.Image:
     return upright.convert(source.picture.mode)
 
 
-small = thumbnail  # its name in 10.1, for jobs that were copied from there
+small = thumbnail  # the name in release 10.1, kept for jobs copied from that release
 
 
 # --- cutting ------------------------------------------------------------------------------------------------
 
 
 def where_plain(source: Opened) -> int | None:
-    """Where in the file the pixels lie as the tasks need them, all in one place; None if they don't.
+    """Return the file offset of the pixels if the tasks can read them in place, and None otherwise.
 
-    They do in most uncompressed TIFFs; then nothing has to be decoded, nor written once more.
+    The pixels must be contiguous and already in the tasks' layout. That is true of most uncompressed
+    TIFFs, which then need no decoding and no copy.
     """
     picture, page = source.picture, source.page
     if picture.format != "TIFF" or picture.compressed or tiff.TILE_WIDTH in page.values:
@@ -186,12 +206,16 @@ def where_plain(source: Opened) -> int | None:
         return None
     offsets, rows = page.numbers(tiff.OFFSETS), page.number(tiff.STRIP_ROWS, picture.height)
     step = min(rows, picture.height) * picture.row_bytes
-    in_one = range(offsets[0], offsets[0] + picture.height * picture.row_bytes, step)
-    return offsets[0] if offsets == tuple(in_one) else None
+    contiguous = range(offsets[0], offsets[0] + picture.height * picture.row_bytes, step)
+    return offsets[0] if offsets == tuple(contiguous) else None
 
 
 def cut(file: Path, start: int, picture: Picture) -> list[Piece]:
-    """Bands of pixels that lie in the file from ``start`` on."""
+    """Divide the raw pixels that begin at offset ``start`` into pieces of ``picture.piece_rows`` rows.
+
+    Raises:
+        ValueError: The file ends before the last row.
+    """
     pieces, step = [], picture.piece_rows * picture.row_bytes
     end = start + picture.height * picture.row_bytes
     with file.open("rb") as source, mmap.mmap(source.fileno(), 0, access=mmap.ACCESS_READ) as mapped:

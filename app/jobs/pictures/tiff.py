@@ -1,6 +1,7 @@
-"""A TIFF's directories: tags, and their values as they stand in the file (TIFF 6.0, section 2; BigTIFF).
+"""This module reads and writes TIFF directories (TIFF 6.0, section 2; BigTIFF), and writes TIFF images.
 
-So what a picture is can be decided by its tags, and a tag that means nothing to us is copied to the byte.
+Tag values are kept as the raw bytes from the file. The job can therefore classify an image by its tags,
+and copy a tag exactly without understanding it.
 """
 
 import io
@@ -20,17 +21,17 @@ SUBFILE, OLD_SUBFILE, WIDTH, HEIGHT, BITS, COMPRESSION, PHOTOMETRIC = 254, 255, 
 FILL_ORDER, OFFSETS, SAMPLES, STRIP_ROWS, COUNTS, PLANES, PREDICTOR = 266, 273, 277, 278, 279, 284, 317
 COLOUR_MAP, TILE_WIDTH, TILE_HEIGHT, TILE_OFFSETS, EXTRA_SAMPLES, SAMPLE_FORMAT = 320, 322, 323, 324, 338, 339
 
-# Directories within one: EXIF, GPS; and further pictures.
+# Tags that point to nested directories: EXIF and GPS (INNER), and further images (SUB_IFDS).
 INNER = (34665, 34853)
 SUB_IFDS = 330
 
 SHORT, LONG = 3, 4
-# Type -> bytes a value, and those that are whole numbers.
+# Field type -> bytes per value, and field type -> struct format for the unsigned integer types.
 _SIZES = {
     1: 1, 2: 1, 3: 2, 4: 4, 5: 8, 6: 1, 7: 1, 8: 2, 9: 4, 10: 8, 11: 4, 12: 8, 13: 4, 16: 8, 17: 8, 18: 8,
 }  # fmt: skip
 _NUMBERS = {1: "B", SHORT: "H", LONG: "I", 13: "I", 16: "Q", 18: "Q"}
-# Version -> how a directory counts its entries, an entry, an offset. BigTIFF is 43.
+# Version -> struct formats of the entry count, an entry and an offset. BigTIFF is version 43.
 _LAYOUTS = {42: ("H", "HHI4s", "I"), 43: ("Q", "HHQ8s", "Q")}
 _MOST_ENTRIES = 65_535
 _STRIP_BYTES = 1 << 20  # a reader holds one at a time
@@ -38,35 +39,49 @@ _STRIP_BYTES = 1 << 20  # a reader holds one at a time
 
 @dataclass
 class Directory:
-    """One picture's tags."""
+    """An image file directory (IFD): the tags of one image.
 
-    order: str  # "<" or ">", of the bytes of all numbers
-    # Tag -> type, and the value as in the file, or a directory within this one (EXIF, GPS).
+    Attributes:
+        order: The byte order of all numbers: "<" for little-endian, ">" for big-endian.
+        values: For each tag, its field type and its raw value or nested directory (EXIF, GPS).
+        version: 42 for classic TIFF, 43 for BigTIFF.
+        link: The file offset of the pointer to the next directory.
+        left: How many more bytes of tag values may be read. Each value is stored once, so the file's size
+            limits their total.
+    """
+
+    order: str
     values: "dict[int, tuple[int, bytes | Directory]]" = field(default_factory=dict)
-    version: int = 42  # or 43 in a BigTIFF
-    link: int = 0  # the place in the file where it says where the next directory is
-    left: int = 0  # bytes that the values of all further ones may have: each stands in the file once
+    version: int = 42
+    link: int = 0
+    left: int = 0
 
     def numbers(self, tag: int, *default: int) -> tuple[int, ...]:
-        """Whole numbers, none negative. Raises KeyError if the tag holds others."""
+        """Return the unsigned integers of a tag, or ``default`` if the tag is absent.
+
+        Raises:
+            KeyError: The tag holds another type.
+        """
         kind, value = self.values.get(tag, (0, b""))
         if isinstance(value, Directory) or not value:
             return default
         return struct.unpack(f"{self.order}{len(value) // _SIZES[kind]}{_NUMBERS[kind]}", value)
 
     def number(self, tag: int, default: int) -> int:
+        """Return the first integer of a tag, or ``default`` if the tag is absent."""
         return self.numbers(tag, default)[0]
 
     def put(self, tag: int, kind: int, *numbers: int) -> None:
+        """Set a tag to integers of the field type ``kind``, such as SHORT or LONG."""
         self.values[tag] = kind, struct.pack(f"{self.order}{len(numbers)}{_NUMBERS[kind]}", *numbers)
 
     def length(self, tag: int) -> int:
-        """Bytes of its value."""
+        """Return the size of a tag's value in bytes."""
         value = self.values[tag][1]
         return len(value.packed(0) if isinstance(value, Directory) else value)
 
     def packed(self, offset: int) -> bytes:
-        """As it stands in a classic TIFF from ``offset`` on: the table, and the values it has no room for."""
+        """Encode the directory for ``offset`` in a classic TIFF: the table, then the longer values."""
         table = struct.pack(f"{self.order}H", len(self.values))
         behind, start = b"", offset + len(table) + 12 * len(self.values) + 4
         for tag, (kind, value) in sorted(self.values.items()):
@@ -80,17 +95,20 @@ class Directory:
                 table += value.ljust(len(here), b"\0")
             else:
                 table += here
-                behind += value + bytes(len(value) % 2)  # each begins at an even place
+                behind += value + bytes(len(value) % 2)  # values start at even offsets
         return table + bytes(4) + behind
 
 
 def header(order: str, first: int) -> bytes:
-    """The eight bytes that a TIFF begins with. ``first``: where its directory stands."""
+    """Return the 8-byte header of a classic TIFF whose first directory is at offset ``first``."""
     return {"<": b"II", ">": b"MM"}[order] + struct.pack(f"{order}HI", 42, first)
 
 
 def directories(file: IO[bytes]) -> Iterator[Directory]:
-    """One for each picture in the file. Raises ValueError, LookupError or struct.error if it is damaged."""
+    """Yield the directory of each image in the file.
+
+    A damaged file raises ValueError, LookupError or struct.error.
+    """
     file.seek(0)
     start = file.read(16)
     order = {b"II": "<", b"MM": ">"}[start[:2]]
@@ -99,21 +117,21 @@ def directories(file: IO[bytes]) -> Iterator[Directory]:
     seen, left = set[int](), file.seek(0, 2)
     while at and at not in seen:
         seen.add(at)
-        found = Directory(order, version=version, left=left)
-        at = _read(file, at, found)
-        left = found.left
-        yield found
+        directory = Directory(order, version=version, left=left)
+        at = _read(file, at, directory)
+        left = directory.left
+        yield directory
 
 
 def within(file: IO[bytes], outer: Directory, tag: int) -> Directory:
-    """The directory that ``tag`` points to."""
-    found = Directory(outer.order, version=outer.version, left=outer.left)
-    _read(file, outer.numbers(tag)[0], found)
-    return found
+    """Read the nested directory that ``tag`` of ``outer`` points to."""
+    directory = Directory(outer.order, version=outer.version, left=outer.left)
+    _read(file, outer.numbers(tag)[0], directory)
+    return directory
 
 
 def _read(file: IO[bytes], at: int, into: Directory) -> int:
-    """Returns where the next one is; 0 after the last."""
+    """Read the directory at ``at`` into ``into``. Return the offset of the next one, or 0 after the last."""
     count, entry, offset = (into.order + part for part in _LAYOUTS[into.version])
     file.seek(at)
     (entries,) = struct.unpack(count, file.read(struct.calcsize(count)))
@@ -138,53 +156,56 @@ def _read(file: IO[bytes], at: int, into: Directory) -> int:
 
 
 def encoded(picture: Picture, piece: Buffer) -> Buffer:
-    """Rows as a strip of the output: compressed if the input is (Deflate, with horizontal differences)."""
+    """Encode a piece's rows as one strip of the output.
+
+    If the input was compressed, the strip uses Deflate with the horizontal predictor. Otherwise it is raw.
+    """
     if not picture.compressed:
         return piece
     rows = np.frombuffer(piece, picture.sample).reshape(-1, picture.width, picture.channels)
-    made = bytearray()
-    deflate = zlib.compressobj(strategy=zlib.Z_RLE)  # as of a PNG
+    output = bytearray()
+    deflate = zlib.compressobj(strategy=zlib.Z_RLE)  # for the same reason as in png.encoded
     for top in range(0, len(rows), ROWS_AT_ONCE):
         part = rows[top : top + ROWS_AT_ONCE]
         differences = part.copy()
         differences[:, 1:] -= part[:, :-1]
-        made += deflate.compress(differences.data)
-    return made + deflate.flush()
+        output += deflate.compress(differences.data)
+    return output + deflate.flush()
 
 
-squeezed = encoded  # its name in 10.1, for jobs that were copied from there
+squeezed = encoded  # the name in release 10.1, kept for jobs copied from that release
 
 
 def write(out: IO[bytes], picture: Picture, strips: Iterable[Buffer]) -> None:
-    """``strips``: each as :func:`encoded` made it."""
-    nothing_yet = io.BytesIO(picture.metadata)  # a TIFF without a picture
-    page = next(directories(nothing_yet))
+    """Write a TIFF from strips that :func:`encoded` produced, with the preserved metadata."""
+    metadata = io.BytesIO(picture.metadata)  # a TIFF without a picture
+    page = next(directories(metadata))
     for tag in page.values.keys() & set(INNER):
-        page.values[tag] = LONG, within(nothing_yet, page, tag)
+        page.values[tag] = LONG, within(metadata, page, tag)
     out.write(header(page.order, 0))
-    places = [out.tell()]
+    offsets = [out.tell()]
     for strip in strips:
         out.write(strip)
-        places.append(out.tell())
+        offsets.append(out.tell())
     rows = picture.piece_rows
-    if not picture.compressed:  # the pixels stand in a row, and any strips will do: the same for all pieces
+    if not picture.compressed:  # the pixels are contiguous, so choose strips independently of the pieces
         rows = min(picture.height, max(1, _STRIP_BYTES // picture.row_bytes))
-        places = [*range(places[0], places[-1], rows * picture.row_bytes), places[-1]]
+        offsets = [*range(offsets[0], offsets[-1], rows * picture.row_bytes), offsets[-1]]
     page.put(WIDTH, LONG, picture.width)
     page.put(HEIGHT, LONG, picture.height)
     page.put(BITS, SHORT, *[picture.bits] * picture.channels)
     page.put(COMPRESSION, SHORT, 8 if picture.compressed else 1)
     page.put(PHOTOMETRIC, SHORT, 1 if picture.channels <= 2 else 2)
-    page.put(OFFSETS, LONG, *places[:-1])
+    page.put(OFFSETS, LONG, *offsets[:-1])
     page.put(SAMPLES, SHORT, picture.channels)
     page.put(STRIP_ROWS, LONG, rows)
-    page.put(COUNTS, LONG, *(end - start for start, end in pairwise(places)))
+    page.put(COUNTS, LONG, *(end - start for start, end in pairwise(offsets)))
     if picture.compressed:
         page.put(PREDICTOR, SHORT, 2)
     if picture.channels in (2, 4):
         page.put(EXTRA_SAMPLES, SHORT, 2)
-    place = out.tell() + out.tell() % 2
-    out.seek(place)
-    out.write(page.packed(place))
+    directory_offset = out.tell() + out.tell() % 2
+    out.seek(directory_offset)
+    out.write(page.packed(directory_offset))
     out.seek(0)
-    out.write(header(page.order, place))
+    out.write(header(page.order, directory_offset))
