@@ -60,9 +60,7 @@ class RegisterHistory:
                 yield seen
 
     def stale(self, read: Operation, seen: Operation) -> "StaleRead":
-        """Describe ``read`` as stale, given the operation ``seen`` on a newer value. Prefer writes as
-        evidence.
-        """
+        """Return the violation that ``read`` is stale, given the operation ``seen`` on a newer value."""
         newer = self.sources[seen.value]
         written = self.sources[read.value]
         return StaleRead(written if written.precedes(newer) else self.shown[read.value], newer, seen, read)
