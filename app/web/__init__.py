@@ -1,4 +1,4 @@
-"""The worker's HTTP: what clients ask of it, and the page."""
+"""This package is a worker's HTTP interface: the API for clients, and the web UI."""
 
 import app
 

@@ -1,4 +1,4 @@
-"""What the page can do beside an upload: publish a configuration, write to a quorum, read from one."""
+"""This module implements the web UI's actions other than uploads: configuration changes and quorum calls."""
 
 import time
 from collections.abc import Callable
@@ -23,7 +23,21 @@ OK, UNAVAILABLE, IN_DOUBT = 200, 503, 504
 
 
 def configure(client: Any, body: dict[str, Any], key: str = "chunk_size") -> dict[str, Any]:
-    """Publish another value of ``key``. Raises BadRequest, Refused or InDoubt."""
+    """Publish a new value for one configuration key.
+
+    Args:
+        client: The ZooKeeper client.
+        body: The request body, which must contain ``key`` and nothing else.
+        key: The configuration key to change.
+
+    Returns:
+        The body, with the new ``config_version`` added.
+
+    Raises:
+        BadRequest: The body or the value is invalid.
+        Refused: The value was not published.
+        InDoubt: It is unknown whether the value was published.
+    """
     if set(body) != {key} or isinstance(body[key], bool):
         raise BadRequest(f'send {key} and nothing else: {{"{key}": <number>}}')
     try:
@@ -35,30 +49,43 @@ def configure(client: Any, body: dict[str, Any], key: str = "chunk_size") -> dic
 
 @dataclass
 class Course:
-    """What happened to each replica, in milliseconds since the call."""
+    """Per-replica timings of one quorum operation, in milliseconds since the operation began.
+
+    Attributes:
+        object_id: The quorum object that is read or written.
+        rule: The values of N, W and R.
+        began: The start of the operation on the monotonic clock.
+        answered: For each replica that responded, the time of the response and the value that it held.
+        acknowledged: For each replica that stored the value or already had it, the time of its
+            acknowledgement. Replicas that the operation did not wait for may be missing.
+    """
 
     object_id: str
     rule: Quorum
     began: float = field(default_factory=time.monotonic)
-    answered: dict[int, tuple[float, Versioned]] = field(default_factory=dict)  # with what they held
-    acknowledged: dict[int, float] = field(default_factory=dict)  # or had it, as far as we waited
+    answered: dict[int, tuple[float, Versioned]] = field(default_factory=dict)
+    acknowledged: dict[int, float] = field(default_factory=dict)
 
     @property
     def ms(self) -> float:
+        """The milliseconds since the operation began."""
         return round((time.monotonic() - self.began) * 1000, 1)
 
     def hear(self, index: int, held: Versioned) -> None:
+        """Record that replica ``index`` responded with the value ``held``."""
         self.answered[index] = (self.ms, held)
 
     def store(self, version: object, index: int) -> None:
+        """Record that replica ``index`` acknowledged a write."""
         del version
         self.acknowledged[index] = self.ms
 
     def counted(self, op: str) -> list[int]:
-        """The replicas that a write was acknowledged by, or that a read went by."""
+        """Return the replicas that acknowledged a write, or that responded to a read."""
         return list(self.acknowledged if op == "write" else self.answered)
 
     def view(self, op: str) -> dict[str, Any]:
+        """Return the timings as JSON data. ``stale`` lists the replicas that reported an old version."""
         newest = max((held.version for _, held in self.answered.values()), default=UNWRITTEN.version)
         return {
             "op": op,
@@ -81,12 +108,26 @@ def quorum(
     op: str,
     value: bytes,
     rule: Quorum = Quorum(),  # noqa: B008 (a frozen value)
-    # Does what it is given, and may write down how that ended.
     record: Callable[[Callable[[], Versioned], Course], Versioned] = lambda do, course: do(),
     timeout_s: float = TIMEOUT_S,
     protocol: type[Register] | type[NotesRegister] = Register,
 ) -> tuple[dict[str, Any], int]:
-    """One quorum write of ``value``, or read; what happened, and HTTP's word for it."""
+    """Perform one quorum write or read, and describe what happened at each replica.
+
+    Args:
+        replicas: The replicas of the object.
+        op: ``"write"`` or ``"read"``.
+        value: The value to write. A read ignores it.
+        rule: The values of N, W and R.
+        record: A wrapper that is given the operation and its timings. It must run the operation and return
+            the result, and it may record the outcome in a history.
+        timeout_s: The timeout of the operation.
+        protocol: The register class, either the full protocol or the naive version.
+
+    Returns:
+        The response body and the HTTP status: 200 if the operation is done, 503 if it was refused, and 504
+            if it is in doubt.
+    """
     course = Course(replicas.object_id, rule)
     register = protocol(replicas, rule, timeout_s=timeout_s, on_ack=course.store, on_answer=course.hear)
 
@@ -102,12 +143,16 @@ def quorum(
         doubt = {"ending": "in doubt", "error": str(error), "holders": list(error.holders)}
         return {**course.view(op), **doubt}, IN_DOUBT
     finally:
-        eventlet.spawn_after(_REST_S, register.close)  # meanwhile the other replicas get it, too
+        eventlet.spawn_after(_REST_S, register.close)  # lets the write reach the other replicas
     return {**course.view(op), "ending": "done", **described(held)}, OK
 
 
 def value_of(body: dict[str, Any]) -> bytes:
-    """What is to be written. Raises BadRequest."""
+    """Return the value to write from a request body, encoded as UTF-8.
+
+    Raises:
+        BadRequest: The value is missing, empty, too long or not valid Unicode.
+    """
     value = body.get("value")
     if not isinstance(value, str) or not 0 < len(value) <= _MOST_LETTERS:
         raise BadRequest(f'send a value of 1 to {_MOST_LETTERS} letters: {{"value": "..."}}')

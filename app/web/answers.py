@@ -1,9 +1,12 @@
-"""Requests and answers: who is heard, how each ending is answered, how a job looks in JSON.
+"""This module validates HTTP requests, maps exceptions to responses, and renders jobs as JSON.
 
-Heard are requests to a name of this worker; for a change, its own page's and programs'. A browser keeps
-another site's page from reading our answers, and goes by names: once that site's own name leads to our
-address (DNS rebinding), the browser takes us for it. An address leads nowhere else, so it is always known; a
-name is known if it is ours, or was allowed.
+A request is accepted only if its Host header names this worker. A request that changes something must also
+come from the worker's own web UI, from a trusted origin, or from a program such as curl.
+
+The Host check prevents DNS rebinding. A browser stops another site from reading our responses, but it
+identifies sites by name. If that site makes its own name resolve to our address, the browser treats this
+worker as part of that site. An IP address cannot be rebound, so it is always accepted. A name is accepted
+only if it is one of ours or is listed in ``ALLOWED_HOSTS``.
 """
 
 import errno
@@ -32,66 +35,88 @@ log = logging.getLogger(__name__)
 
 POLICY = "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 _MOST_BYTES = 4_096
-_MOST_NAME = 100  # of a strange name, in an answer
-ANY = "*"  # in ALLOWED_HOSTS: whatever it is called
+_MOST_NAME = 100  # characters of an unknown name that an error message quotes
+ANY = "*"  # in ALLOWED_HOSTS, accepts every host name
 _HOST = re.compile(r"(?:\[(?P<six>[^\[\]]*)\]|(?P<name>[^:\[\]]*))(?::[0-9]*)?")
-# What isn't here is a passing trouble of the cluster: 503, try again.
+# Any other LessonError is a temporary problem of the cluster, and gets status 503.
 _STATUS: tuple[tuple[type[LessonError], int], ...] = ((NotMaster, 403), (TooLarge, 413), (IdConflict, 422))
 
 Answer = Response | tuple[Response, int]
 
 
 class BadRequest(LessonError):
-    """The request can't be served as it is; ``status`` is HTTP's word for it."""
+    """The request cannot be served as it was sent.
+
+    Attributes:
+        status: The HTTP status of the response.
+    """
 
     def __init__(self, message: str, status: int = 400) -> None:
         super().__init__(message)
         self.status = status
 
 
-# -- who is heard --
+# -- host and origin checks --
 
 
 @dataclass(frozen=True, slots=True)
 class Names:
-    """What this worker is called."""
+    """The host names and origins that this worker accepts in requests.
 
-    known: frozenset[str]  # in lower case
-    origins: frozenset[str] = frozenset()  # of other pages that may ask for a change: https://host[:port]
+    Attributes:
+        known: The accepted host names, in lower case.
+        origins: The origins of other sites that may request changes, as ``https://host[:port]``.
+    """
+
+    known: frozenset[str]
+    origins: frozenset[str] = frozenset()
 
     def check(self) -> Answer | None:
-        """First of all: a request uses a name of ours, comes as it is, and is no other site's change."""
-        heard = request.headers.get
-        host = heard("Host")
+        """Return an error response if the current request must be rejected, and None otherwise.
+
+        This runs before every route. It rejects an unknown host name (421), a POST from an untrusted site
+        (403) and a compressed body (415).
+        """
+        header = request.headers.get
+        host = header("Host")
         if not self.knows(host):
-            called = (host or "")[:_MOST_NAME]
+            name = (host or "")[:_MOST_NAME]
             return error(
-                421, f"{called!r} is no name of this worker: if it is to be one, add it to ALLOWED_HOSTS"
+                421, f"{name!r} is no name of this worker: if it is to be one, add it to ALLOWED_HOSTS"
             )
-        if request.method == "POST" and not self.trusts(heard("Origin"), heard("Sec-Fetch-Site"), host):
+        if request.method == "POST" and not self.trusts(header("Origin"), header("Sec-Fetch-Site"), host):
             message = "only this page itself, or a program like curl, may ask for a change, not another site"
             return error(403, f"{message}: if it is to be trusted, add its origin to TRUSTED_ORIGINS")
-        if (coding := heard("Content-Encoding", "").strip().lower()) not in ("", "identity"):
+        if (coding := header("Content-Encoding", "").strip().lower()) not in ("", "identity"):
             message = f"the request is compressed ({coding[:_MOST_NAME]}): send it as it is"
             return error(415, message, {"Accept-Encoding": "identity"})
         return None
 
     def knows(self, host: str | None) -> bool:
-        """Whether a Host header names us. A program may send none; a browser always does."""
+        """Return whether a Host header names this worker.
+
+        A missing header is accepted, because a program may omit it and a browser never does.
+        """
         if not host or ANY in self.known:
             return True
-        fits = _HOST.fullmatch(host.strip().lower())
-        if fits is None:
+        match = _HOST.fullmatch(host.strip().lower())
+        if match is None:
             return False
-        name = (fits["six"] or fits["name"] or "").removesuffix(".")
-        # Browsers take *.localhost for this machine, and ask no resolver (RFC 6761, 6.3).
+        name = (match["six"] or match["name"] or "").removesuffix(".")
+        # Browsers resolve *.localhost to this machine without a DNS query (RFC 6761, 6.3).
         return name in self.known or name.endswith(".localhost") or _is_address(name)
 
     def trusts(self, origin: str | None, site: str | None, host: str | None) -> bool:
-        """Whether a change may be asked for by who sends these headers: Origin, Sec-Fetch-Site, Host.
+        """Return whether a request with these headers may change something.
 
-        No page can set the first two. ``Sec-Fetch-Site`` knows what the address bar says, also where a proxy
-        has put another Host in; over plain HTTP to a remote address browsers leave it out.
+        A web page cannot set ``Origin`` or ``Sec-Fetch-Site``. The browser derives ``Sec-Fetch-Site`` from
+        the URL that the user sees, so it is correct even if a proxy has replaced ``Host``. Browsers omit
+        it over plain HTTP to a remote address, and then ``Origin`` is compared with ``Host``.
+
+        Args:
+            origin: The ``Origin`` header.
+            site: The ``Sec-Fetch-Site`` header.
+            host: The ``Host`` header.
         """
         if origin is not None and origin.lower() in self.origins:
             return True
@@ -101,7 +126,7 @@ class Names:
 
 
 def names_of(settings: Settings, local: WorkerSettings) -> Names:
-    """This machine's, this pod's and its service's, and what the settings add."""
+    """Return the accepted names: those of this machine, pod and service, and those in the settings."""
     within = f"{SERVICE}.{local.kubernetes.namespace if local.kubernetes else DEFAULT_NAMESPACE}"
     own = {"localhost", settings.pod_name, socket.gethostname().lower()}
     service = {SERVICE, within, f"{within}.svc", f"{within}.svc.cluster.local"}
@@ -116,21 +141,30 @@ def _is_address(text: str) -> bool:
     return True
 
 
-# -- what is asked --
+# -- request bodies and responses --
 
 
 def from_wire(size: int) -> bytes:
-    """Up to so many of the body's next bytes. Raises BadRequest: it is the sender's trouble, not a disk's."""
+    """Read up to ``size`` more bytes of the current request's body.
+
+    Raises:
+        BadRequest: The body timed out or was cut off. These errors are converted so that they are not
+            mistaken for disk errors.
+    """
     try:
         return bytes(request.environ["wsgi.input"].read(size))
     except TimeoutError as late:
         raise BadRequest("the request stopped arriving, or took too long: send it again", 408) from late
-    except (OSError, ValueError) as broken:  # the latter: a chunk without a size
+    except (OSError, ValueError) as broken:  # ValueError means a chunk without a size
         raise BadRequest("the request broke off: send it again") from broken
 
 
 def body_of() -> dict[str, Any]:
-    """The JSON object that was sent. Raises BadRequest."""
+    """Read the current request's body as a JSON object.
+
+    Raises:
+        BadRequest: The body has another content type, is too large, or is not a JSON object.
+    """
     if request.mimetype != "application/json":
         raise BadRequest("send JSON: curl -H 'Content-Type: application/json' -d '{...}'", 415)
     if len(data := from_wire(_MOST_BYTES + 1)) > _MOST_BYTES:
@@ -145,7 +179,10 @@ def body_of() -> dict[str, Any]:
 
 
 def careful(answer: Response) -> Response:
-    """Nothing from another host, no script in a page but ours, no guessing of types."""
+    """Add the security headers to a response, and ``Retry-After`` if its status is 503.
+
+    The headers forbid resources from other hosts, scripts other than ours, and content type sniffing.
+    """
     answer.headers.setdefault("Content-Security-Policy", POLICY)
     answer.headers["X-Content-Type-Options"] = "nosniff"
     answer.headers["Referrer-Policy"] = "no-referrer"
@@ -156,7 +193,7 @@ def careful(answer: Response) -> Response:
 
 
 def guarded(app: Flask, settings: Settings, local: WorkerSettings) -> Flask:
-    """Who is heard, how errors are answered, and what every answer says: for all sites of a worker."""
+    """Install the request checks, error handlers and security headers on ``app``, and return it."""
     app.before_request(names_of(settings, local).check)
     app.after_request(careful)
     app.register_error_handler(HTTPException, _no_such_route)
@@ -164,19 +201,19 @@ def guarded(app: Flask, settings: Settings, local: WorkerSettings) -> Flask:
     return app
 
 
-def _no_such_route(why: HTTPException) -> Answer:
-    if why.code not in (404, 405):
-        return error(why.code or 500, why.description or why.name)
-    allowed = {name: value for name, value in why.get_headers() if name == "Allow"}
-    return error(why.code, f"{request.method} {request.path} is nothing here", allowed)
+def _no_such_route(exception: HTTPException) -> Answer:
+    if exception.code not in (404, 405):
+        return error(exception.code or 500, exception.description or exception.name)
+    allowed = {name: value for name, value in exception.get_headers() if name == "Allow"}
+    return error(exception.code, f"{request.method} {request.path} is nothing here", allowed)
 
 
 def ended(why: Exception) -> Answer:
-    """Every ending has its status, and one plain sentence."""
+    """Convert an exception to a response with a suitable HTTP status and a one-sentence message."""
     match why:
         case InDoubt():
-            asked: dict[str, Any] = {"job_id": why.ask_again} if isinstance(why.ask_again, str) else {}
-            return error(504, str(why), **asked)
+            fields: dict[str, Any] = {"job_id": why.ask_again} if isinstance(why.ask_again, str) else {}
+            return error(504, str(why), **fields)
         case OSError():
             return _disk(why)
         case Aborted():
@@ -193,14 +230,14 @@ def ended(why: Exception) -> Answer:
             return error(next((status for kind, status in _STATUS if isinstance(why, kind)), 503), str(why))
     if isinstance(why, zk.NO_REPLY):
         return error(503, "ZooKeeper doesn't answer at the moment: try again")
-    # A job's split is a student's own code; its traceback is for the log.
+    # A job's split function is a student's code, so its traceback goes to the log only.
     log.exception("%s %s", request.method, request.path)
     return error(500, "something here has failed; the worker's log has the details")
 
 
-def _disk(ending: OSError) -> Answer:
-    cause = ending.strerror or ending
-    if ending.errno in (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM):
+def _disk(exception: OSError) -> Answer:
+    cause = exception.strerror or exception
+    if exception.errno in (errno.EMFILE, errno.ENFILE, errno.EAGAIN, errno.ENOMEM):
         return error(503, f"this worker has too much in hand ({cause}): try again")
     if request.method == "POST":
         return error(507, f"a disk here can't keep it ({cause}): nothing was stored")
@@ -208,18 +245,26 @@ def _disk(ending: OSError) -> Answer:
 
 
 def error(status: int, message: str, headers: dict[str, str] | None = None, **more: Any) -> Answer:
-    sentence = " ".join(message.split())  # it may quote a path, or a job's own words
+    """Return a JSON error response.
+
+    Args:
+        status: The HTTP status.
+        message: The value of the ``error`` field. It is joined into one line.
+        headers: Additional response headers.
+        **more: Additional fields of the body.
+    """
+    sentence = " ".join(message.split())  # a quoted path or job error may contain line breaks
     return make_response({"error": sentence, **more}, headers or {}), status
 
 
 def job_view(progress: Progress) -> dict[str, Any]:
-    """One job, as ``GET /jobs/<id>`` answers it."""
+    """Return a job as JSON data, in the form of the response to ``GET /jobs/<id>``."""
     result = progress.result
     running = progress.state in ("replicated", "running")
     seconds = max(0.0, time.time() - progress.started) if running else result.seconds if result else None
     return {
-        "job_id": progress.id,  # as the upload's answer has it
-        "id": progress.id,  # the same, for programs that read it so
+        "job_id": progress.id,  # the name that the response to an upload uses
+        "id": progress.id,  # an alias, for programs that read this name
         "job": progress.manifest.job,
         "name": progress.manifest.name,
         "size": progress.manifest.size,
@@ -238,6 +283,7 @@ def job_view(progress: Progress) -> dict[str, Any]:
 
 
 def download_path(progress: Progress) -> str | None:
+    """Return the URL path of a job's result file, or None if the job has no such file."""
     result = progress.result
     if result is None or result.file is None:
         return None

@@ -1,6 +1,7 @@
-"""What has happened in the last two minutes, each event with its own time; and what a page knew of it.
+"""This module keeps the event log of the web UI: the events of the last two minutes, with their times.
 
-It stands on the shared volume, so who loads the page again has it, also where another leads by now.
+The log also stores other state of the UI. It is saved on the shared volume, so it survives a page reload
+and a change of master.
 """
 
 import json
@@ -26,38 +27,60 @@ SHOWN_MS = 120_000
 _MOST = 200
 _SAVE_AFTER_S = 0.2
 _SETTLED_S = 5.0
-# These end a pod's rule when they begin, if they last until the next one's: it can do nothing from then on.
+# A master can do nothing during these faults. If one lasts until the next master takes over, the old master's
+# term ends when the fault begins.
 _DEPOSING = ("cut", "crash")
 
 
 def now_ms() -> int:
-    """By this machine's clock, as ZooKeeper stamps its znodes."""
+    """Return this machine's time in milliseconds since 1970, the unit of ZooKeeper's znode timestamps."""
     return time.time_ns() // 1_000_000
 
 
 class Chronicle:
-    """The strip's events, by their keys: whoever tells of one again only changes it."""
+    """The log of recent events that the web UI shows in its event strip.
+
+    Each event has a key. Reporting the same key again updates that event.
+
+    Args:
+        path: The file on the shared volume.
+        tell: Called with the key of an event that is new or has changed. It must return quickly.
+
+    Attributes:
+        followed: Whether a page is open. Nothing is written to the volume while this is false.
+        kept: All saved state of the web UI, by name. The values must be JSON data. Call ``save`` after a
+            change.
+        events: The events by key. They are part of ``kept``.
+    """
 
     def __init__(self, path: Path, tell: Callable[[str], None]) -> None:
         self._path = path
-        self._tell = tell  # called with the key of an event that is new or has changed; must return quickly
+        self._tell = tell
         self._saving: Any = None
         self._pen = Semaphore()
         self._written = Event()
-        self.followed = True  # by an open page; without one nothing is written to the volume
-        # What else a page knew, by name: of JSON alone. Call `save` after a change.
+        self.followed = True
         try:
             self.kept: dict[str, Any] = dict(json_object(tpool.execute(path.read_bytes)))
         except (OSError, Malformed):
-            self.kept = {}  # nothing has happened yet; or its writer died in the middle of it
+            self.kept = {}  # there is no file yet, or its writer died while writing it
         self.events: dict[str, dict[str, Any]] = self.kept.setdefault("events", {})
 
     def note(
         self, key: str, kind: str, words: str, at: int, to: int | None = -1, pod: str | None = None
     ) -> None:
-        """It began at ``at`` and ended at ``to``: by default at once; None: it lasts. In ms since 1970."""
+        """Add an event, or update the event with this key.
+
+        Args:
+            key: Identifies the event.
+            kind: The type of the event, such as ``"leader"`` or ``"crash"``.
+            words: The description that the UI shows.
+            at: The start time, in milliseconds since 1970.
+            to: The end time. The default means the same as ``at``, and None means that the event is ongoing.
+            pod: The pod that the event concerns, if any.
+        """
         event = {"key": key, "kind": kind, "words": words, "at": at, "to": at if to == -1 else to, "pod": pod}
-        # What was shown as lasting may have ended long ago: then it leaves the strip.
+        # Update a known event even if it ended long ago, so that it leaves the strip.
         if event != self.events.get(key) and (key in self.events or _is_shown(event)):
             self.events[key] = event
             self.events = self.kept["events"] = dict(list(self.events.items())[-_MOST:])
@@ -65,15 +88,19 @@ class Chronicle:
             self.save()
 
     def leads(self, pod: str, epoch: int, at: int) -> None:
+        """Record that ``pod`` became the master of ``epoch`` at time ``at``."""
         self.note(f"leader {epoch:09}", "leader", f"{pod} leads in epoch {epoch}", at, None, pod)
         self._depose()
 
     def lasting(
         self, sort: str, now: Mapping[str, tuple[str, str, int]], ended: Mapping[str, int] | None = None
     ) -> None:
-        """All that lasts of this sort: its kind, words and beginning, by pod. What no longer does has ended.
+        """Replace the ongoing events of one category. Those that are missing from ``now`` are ended.
 
-        ``ended``: when, by pod, where that is known; else now.
+        Args:
+            sort: The category, which is the first word of the events' keys.
+            now: The kind, description and start time of each ongoing event, by pod.
+            ended: The known end times, by pod. Other events end at the current time.
         """
         for pod, (kind, words, at) in now.items():
             self.note(f"{sort} {pod} {at}", kind, words, at, None, pod)
@@ -84,27 +111,39 @@ class Chronicle:
         self._depose()
 
     def _depose(self) -> None:
-        """Each leader but the last led until the next one did, or until it could do nothing any more."""
+        """Set the end time of every leader but the last.
+
+        A term ends when the next term begins, or at the start of a fault that disabled the leader until then.
+        """
         leaders = [self.events[key] for key in sorted(self.events) if key.startswith("leader")]
         for old, new in pairwise(leaders):
-            ends = [one["at"] for one in self.events.values() if one["pod"] == old["pod"] != new["pod"]
-                    and one["kind"] in _DEPOSING and old["at"] <= one["at"] < new["at"]
-                    and (one["to"] is None or one["to"] >= new["at"])]  # fmt: skip
+            ends = [event["at"] for event in self.events.values() if event["pod"] == old["pod"] != new["pod"]
+                    and event["kind"] in _DEPOSING and old["at"] <= event["at"] < new["at"]
+                    and (event["to"] is None or event["to"] >= new["at"])]  # fmt: skip
             self.note(**{**old, "to": min(ends, default=new["at"])})
 
     @property
     def view(self) -> list[dict[str, Any]]:
+        """The events that are ongoing or ended within the last two minutes."""
         return [event for event in self.events.values() if _is_shown(event)]
 
     def save(self, *, at_once: bool = False) -> None:
-        """Soon, and for all that changes until then. At once: the next master knows what was answered."""
+        """Write ``kept`` to the shared volume after a short delay, so that changes are batched.
+
+        Args:
+            at_once: Write before returning, so that the next master has what a client is about to be told.
+        """
         if at_once and self.followed:
             self._save()
         elif self._saving is None and self.followed:
             self._saving = eventlet.spawn_after(_SAVE_AFTER_S, self._save)
 
     def settle(self) -> bool:
-        """Return when all that has changed until now is on the volume; False if it can't be written."""
+        """Wait until all changes so far are on the shared volume.
+
+        Returns:
+            True if they were written. False if the write failed or timed out, or if no page is open.
+        """
         if not self.followed:
             return False
         written = self._written
@@ -112,7 +151,7 @@ class Chronicle:
         return bool(written.wait(_SETTLED_S))
 
     def _save(self) -> None:
-        with self._pen:  # the last to write has what is newest
+        with self._pen:  # the lock makes the last writer save the newest state
             self._saving, written, self._written = None, self._written, Event()
             text = json.dumps(self.kept)
             part = self._path.with_suffix(f".{os.getpid()}")  # a deposed master may write, too

@@ -1,8 +1,8 @@
-"""The connections of one listener: at most so many at once.
+"""This module limits the number of concurrent connections of one listener.
 
-Where there is no room for one more, the oldest that has sent no whole request is closed, or else the oldest
-that is slow with its body, or in taking its answer. If there is none, the new one is turned away with a
-sentence.
+When a new connection would exceed a limit, the oldest connection that has not sent a complete request is
+closed. If there is none, the oldest connection that is slow to send its body or to read its response is
+closed. If there is none of those either, the new connection is rejected with an error message.
 """
 
 import json
@@ -18,12 +18,12 @@ import eventlet
 from eventlet import greenio
 from eventlet.wsgi import STATE_CLOSE, STATE_IDLE
 
-# A client that needs more than this for so many bytes is slow: a mobile telephone's bad day is faster.
+# A client is slow if it needs more than _STEP_S for _STEP_BYTES. Even a poor mobile connection is faster.
 _STEP_BYTES, _STEP_S = 1 << 16, 5.0
 
 
 class Pace:
-    """How long a connection keeps us waiting, until it has sent its request or taken its answer."""
+    """Detects a slow client by measuring how long the server waits for it to send or read data."""
 
     def __init__(self) -> None:
         self._bytes = 0
@@ -32,7 +32,7 @@ class Pace:
 
     @contextmanager
     def waiting(self) -> Iterator[None]:
-        """For its client, while the block lasts."""
+        """Count the duration of the ``with`` block as time spent waiting for the client."""
         self._since = time.monotonic()
         try:
             yield
@@ -41,45 +41,52 @@ class Pace:
             self._since = None
 
     def moved(self, size: int) -> None:
-        """So many bytes have come or gone."""
+        """Record that ``size`` bytes were received or sent."""
         self._bytes += size
         if self._bytes >= _STEP_BYTES:
             self._bytes, self._waited_s = 0, 0.0
 
     @property
     def is_slow(self) -> bool:
-        """Whether we wait for it now, and have waited for too long for these few bytes."""
+        """Whether the server is waiting for the client now, and has waited too long for too few bytes."""
         return self._since is not None and self._waited_s + time.monotonic() - self._since > _STEP_S
 
 
 RETRY_AFTER_S = 2
-# Closing at once would reset the connection, and the sentence might be lost: this long, for so many at once.
+# An immediate close would reset the connection, and the client might lose the error message. So a rejected
+# connection is drained for up to _FAREWELL_S, and at most _FAREWELLS are drained at a time.
 _FAREWELL_S = 2.0
 _FAREWELLS = 64
 
-Connection = list[Any]  # as eventlet.wsgi has it: address, socket, state; and its pace
+Connection = list[Any]  # eventlet.wsgi's [address, socket, state], with a Pace appended
 PACE = 3
 
 
 class Crowd:
-    """Stands in for the pool of eventlet.wsgi, which would let all wait outside."""
+    """A connection pool that replaces that of eventlet.wsgi, which makes new clients wait when it is full.
+
+    Args:
+        most: The maximum number of connections.
+        most_of_one: The maximum number of connections from one address. A whole class behind one router or
+            tunnel shares an address.
+    """
 
     def __init__(self, most: int, most_of_one: int) -> None:
         self._most = most
-        self._most_of_one = most_of_one  # address: a class behind one router, or behind a tunnel, is one
+        self._most_of_one = most_of_one
         self._inside: dict[Any, Connection] = {}  # by green thread, oldest first
         self._leaving = 0
 
     def spawn(self, serve: Callable[[Connection], None], connection: Connection) -> Any:
-        """Serve a connection, or turn it away."""
+        """Start and return a green thread that serves the connection, or rejects it if there is no room."""
         address = connection[0][0]
-        of_one = sum(other[0][0] == address for other in self._inside.values())
-        if of_one >= self._most_of_one and not self.shed(address):
-            what = f"{of_one} connections of your address are being served: try again in a moment"
-            return eventlet.spawn(self._turn_away, connection[1], refusal(429, what))
+        from_address = sum(other[0][0] == address for other in self._inside.values())
+        if from_address >= self._most_of_one and not self.shed(address):
+            message = f"{from_address} connections of your address are being served: try again in a moment"
+            return eventlet.spawn(self._turn_away, connection[1], refusal(429, message))
         if len(self._inside) >= self._most and not self.shed():
-            what = f"{self._most} connections are being served: try again in a moment"
-            return eventlet.spawn(self._turn_away, connection[1], refusal(503, what))
+            message = f"{self._most} connections are being served: try again in a moment"
+            return eventlet.spawn(self._turn_away, connection[1], refusal(503, message))
         connection.append(Pace())
         thread = eventlet.spawn(serve, connection)
         self._inside[thread] = connection
@@ -87,10 +94,17 @@ class Crowd:
         return thread
 
     def shed(self, address: str | None = None) -> bool:
-        """Close the oldest that keeps us waiting (of this address); False: there is none."""
-        inside = [one for one in self._inside.items() if address in (None, one[1][0][0])]
-        idle = (one for one in inside if one[1][2] == STATE_IDLE)
-        slow = (one for one in inside if one[1][PACE].is_slow)
+        """Close the oldest idle connection, or else the oldest slow one.
+
+        Args:
+            address: If given, only connections from this address are considered.
+
+        Returns:
+            Whether a connection was closed.
+        """
+        candidates = [entry for entry in self._inside.items() if address in (None, entry[1][0][0])]
+        idle = (entry for entry in candidates if entry[1][2] == STATE_IDLE)
+        slow = (entry for entry in candidates if entry[1][PACE].is_slow)
         thread, connection = next(chain(idle, slow), (None, None))
         if connection is None:
             return False
@@ -100,14 +114,18 @@ class Crowd:
         return True
 
     def waitall(self) -> None:
-        """The listener has failed for good. The worker ends, and its connections with it."""
+        """Return at once, without waiting for open connections.
 
-    def _turn_away(self, connection: Any, answer: bytes) -> None:
+        eventlet.wsgi calls this when the listener has failed permanently. The worker then exits, which
+        closes the connections.
+        """
+
+    def _turn_away(self, connection: Any, response: bytes) -> None:
         if self._leaving < _FAREWELLS:
             self._leaving += 1
             try:
                 with suppress(OSError), eventlet.Timeout(_FAREWELL_S, False):
-                    connection.sendall(answer)
+                    connection.sendall(response)
                     connection.shutdown(socket.SHUT_WR)
                     while connection.recv(1 << 14):
                         pass
@@ -117,7 +135,7 @@ class Crowd:
 
 
 def refusal(status: int, sentence: str) -> bytes:
-    """A whole answer for who gets no further than the door."""
+    """Return a complete HTTP error response for a client that is rejected before it reaches Flask."""
     body = json.dumps({"error": sentence}).encode()
     retry = f"Retry-After: {RETRY_AFTER_S}\r\n" if status in (429, 503) else ""
     head = f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: application/json\r\n{retry}"

@@ -1,4 +1,7 @@
-"""A result as a download: under its upload's name, in parts if asked (RFC 9110, 14), and not twice (13.1)."""
+"""This module serves a job's result as a download that is named after the uploaded file.
+
+It supports range requests (RFC 9110, section 14) and conditional requests (section 13.1).
+"""
 
 import os
 import re
@@ -14,9 +17,10 @@ from werkzeug.wsgi import FileWrapper
 from app.mapreduce.records import Result
 from app.web.answers import Answer, error
 
-# In memory for each reader, who may be slow: at most as many as there are connections.
+# One block is in memory for each reader, and every connection may be a slow reader.
 _BLOCK_BYTES = 1 << 16
-# One range. What else the header may say is ignored, as the RFC allows; a unit that isn't bytes must be.
+# Matches a single byte range. Any other Range header is ignored. The RFC allows that, and requires it for
+# units other than bytes.
 _RANGE = re.compile(r"bytes=(?:(?P<first>\d{1,18})-(?P<last>\d{0,18})|-(?P<end>\d{1,18}))", re.ASCII)
 _KINDS = {
     ".png": "image/png",
@@ -30,7 +34,11 @@ _KINDS = {
 
 
 def download(result: Result, path: Path) -> Answer:
-    """The answer to this request for a result that stands at ``path``. Raises OSError."""
+    """Return the response to the current request for a result whose file is at ``path``.
+
+    Raises:
+        OSError: The file cannot be read. A file that has been deleted gives status 410 instead.
+    """
     if "If-Match" in request.headers and not request.if_match.contains(path.name):
         return error(412, "this result isn't the one that you have a part of: ask for all of it")
     try:
@@ -42,39 +50,39 @@ def download(result: Result, path: Path) -> Answer:
     if os.fstat(opened.fileno()).st_size != result.size:
         file.close()
         return error(410, "this result is damaged: its file isn't as large as its record says")
-    answer = Response(file, mimetype=_KINDS.get(result.extension, "application/octet-stream"))
-    answer.headers["Content-Disposition"] = disposition(f"{PurePath(result.name).stem}{result.extension}")
-    answer.set_etag(path.name)  # no name is used twice, and no file is written again
-    answer.content_length = result.size
-    asked = {**request.environ}
-    asked.pop("HTTP_IF_MATCH", "")  # or a part would be sent whatever it says
-    part = _part(asked.pop("HTTP_RANGE", ""), result.size)
-    if part is not None and request.method == "GET" and "HTTP_IF_NONE_MATCH" not in asked:  # RFC 9110, 14.2
-        asked["HTTP_RANGE"] = part
+    response = Response(file, mimetype=_KINDS.get(result.extension, "application/octet-stream"))
+    response.headers["Content-Disposition"] = disposition(f"{PurePath(result.name).stem}{result.extension}")
+    response.set_etag(path.name)  # file names are never reused, and files are never rewritten
+    response.content_length = result.size
+    environ = {**request.environ}
+    environ.pop("HTTP_IF_MATCH", "")  # checked above; otherwise a range is sent whatever this header says
+    part = _part(environ.pop("HTTP_RANGE", ""), result.size)
+    if part is not None and request.method == "GET" and "HTTP_IF_NONE_MATCH" not in environ:  # RFC 9110, 14.2
+        environ["HTTP_RANGE"] = part
     try:
-        answer.make_conditional(asked, accept_ranges=True, complete_length=result.size)
+        response.make_conditional(environ, accept_ranges=True, complete_length=result.size)
     except RequestedRangeNotSatisfiable:
         file.close()
         return error(
             416, f"the result has {result.size:,} bytes", {"Content-Range": f"bytes */{result.size}"}
         )
-    if answer.status_code == 304 or request.method == "HEAD":
-        file.close()  # nobody will read it
-    return answer
+    if response.status_code == 304 or request.method == "HEAD":
+        file.close()  # the response has no body
+    return response
 
 
 def _part(header: str, size: int) -> str | None:
-    """The one range that is asked for, by its first byte; None for the whole."""
-    fits = _RANGE.fullmatch(header.strip())
-    if fits is None or (fits["last"] and int(fits["last"]) < int(fits["first"])):
+    """Return the requested range with an explicit first byte, or None to send the whole file."""
+    match = _RANGE.fullmatch(header.strip())
+    if match is None or (match["last"] and int(match["last"]) < int(match["first"])):
         return None
-    return f"bytes={max(0, size - int(fits['end']))}-" if fits["end"] else fits[0]
+    return f"bytes={max(0, size - int(match['end']))}-" if match["end"] else match[0]
 
 
 def disposition(name: str) -> str:
-    """``Content-Disposition`` with a name in any alphabet (RFC 6266), and one in ASCII for old clients."""
+    """Return a ``Content-Disposition`` value for any file name, with an ASCII fallback (RFC 6266)."""
     plain = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
     plain = re.sub(r'[^ -~]|["\\%]', "_", plain)
-    plain = f"result{plain}" if plain.startswith(".") else plain  # no letter of it was left
+    plain = f"result{plain}" if plain.startswith(".") else plain  # the stem had no ASCII characters
     given = f'inline; filename="{plain}"'
     return given if plain == name else f"{given}; filename*=UTF-8''{quote(name, safe='')}"

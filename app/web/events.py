@@ -1,7 +1,7 @@
-"""What has happened, for every listener.
+"""This module forwards a worker's events to the clients of its event stream.
 
-The worker reports jobs and transactions. What else a page shows stands in ZooKeeper, and is watched only
-while a page is open (``page_state``); how it reaches the pages is the stream's business.
+The worker reports the progress of jobs and transactions. Everything else that the web UI shows is read
+from ZooKeeper, and ``page_state`` watches it only while a page is open. ``stream`` delivers the events.
 """
 
 import logging
@@ -24,7 +24,7 @@ log = logging.getLogger(__name__)
 
 @contextmanager
 def _harmless() -> Iterator[None]:
-    """What no page can be told of costs no job, and no transaction."""
+    """Log and swallow exceptions, so that a failure to report an event fails no job or transaction."""
     try:
         yield
     except Exception:
@@ -32,21 +32,27 @@ def _harmless() -> Iterator[None]:
 
 
 class Events:
-    """All listeners of this worker. What the worker calls (``cluster``, ``job``, ``step``) never blocks."""
+    """Receives the worker's events and passes them to all listeners.
+
+    The methods that the worker calls (``cluster``, ``job`` and ``step``) never block.
+
+    Args:
+        extra: An optional extension of the web UI, such as the classroom.
+    """
 
     def __init__(self, extra: Extra | None = None) -> None:
-        self._extra = extra  # what was switched on, if anything
+        self._extra = extra
         self._stream = Stream()
         self._state: PageState | None = None
 
     @_harmless()
     def cluster(self) -> None:
-        """A worker has come, gone, or taken a role."""
+        """Report that a worker has joined, left or taken a role."""
         self._stream.tell("cluster", None, dict, urgent=True)
 
     @_harmless()
     def job(self, progress: Progress) -> None:
-        """A job has made progress."""
+        """Report the progress of a job."""
         if self._extra is not None:
             self._extra.heard("progress", progress)
         if self._state is not None:
@@ -56,20 +62,34 @@ class Events:
 
     @_harmless()
     def step(self, step: str, job_id: str) -> None:
-        """A transaction has made a step."""
+        """Report that the transaction of a job has reached the named step."""
         if self._extra is not None:
             self._extra.heard("step", (step, job_id))
         if self._state is not None:
             self._state.trail.take(step, job_id)
 
     def follow(self, worker: Worker, master: Master, wants: Wants, after: str) -> Iterator[str]:
-        """One listener's stream while this master leads. Raises NotMaster."""
+        """Return one listener's event stream, which ends when ``master`` stops being the master.
+
+        Args:
+            worker: This worker.
+            master: The worker's current master role.
+            wants: The kinds of events that the listener subscribes to.
+            after: The id of the last event that the listener received, or empty.
+
+        Raises:
+            NotMaster: The worker has lost this master role.
+        """
         state = self.page_state(worker, master)
         still = partial(worker.keeps, master)
         return self._stream.follow(wants, after, still, state.snapshot, state.backlog, state.first_look)
 
     def page_state(self, worker: Worker, master: Master) -> PageState:
-        """What this master's pages show; an earlier one's ends. Raises NotMaster."""
+        """Return the web UI's state for ``master``, and stop the state of an earlier master.
+
+        Raises:
+            NotMaster: The worker has lost this master role.
+        """
         if not worker.keeps(master):
             raise NotMaster(f"{worker.own.name} is no longer the master")
         if self._state is None or self._state.master is not master:
@@ -81,34 +101,40 @@ class Events:
         return self._state
 
     def runs_lesson(self, page: str) -> bool:
+        """Return whether the page with this id runs the lesson, or was the last to run it."""
         return self._extra is not None and self._extra.runs_lesson(page)
 
 
-# Of the seats the last ones are for pages that may do something, and a few more for the one that runs the
-# lesson: loaded again, it may come before its former stream has ended.
+# The last SPARE seats are denied to view-only pages. The page that runs the lesson may exceed the limit by
+# SPARE, because after a reload it can connect before its previous stream has ended.
 SPARE = 4
 
 
 class Seats:
-    """At most so many event streams of one worker: each is a connection that stays, and a queue."""
+    """Limits a worker to ``most`` open event streams, because each one holds a connection and a queue."""
 
     def __init__(self, most: int) -> None:
         self._most = most
         self._taken = 0
 
     def stream(self, events: Iterator[str], more: int = 0) -> Response:
-        """An answer that lasts as long as its listener stays. Raises BadRequest where all seats are taken.
+        """Return a streaming response that occupies one seat until the client disconnects.
 
-        ``more``: so many more seats are for this one, or fewer.
+        Args:
+            events: The server-sent events to send.
+            more: Added to the limit for this request. It may be negative.
+
+        Raises:
+            BadRequest: All seats are taken (503).
         """
         if self._taken >= self._most + more:
             raise BadRequest(f"{self._most} event streams are open: close a page, or try again later", 503)
         self._taken += 1
-        request.environ["eventlet.minimum_write_chunk_size"] = 1  # an event is news: it doesn't wait for more
-        at_once = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}  # nginx would send them in lumps
-        answer = Response(events, mimetype="text/event-stream", headers=at_once)
-        answer.call_on_close(self._left)
-        return answer
+        request.environ["eventlet.minimum_write_chunk_size"] = 1  # send each event without buffering
+        headers = {"Cache-Control": "no-store", "X-Accel-Buffering": "no"}  # stops nginx from buffering
+        response = Response(events, mimetype="text/event-stream", headers=headers)
+        response.call_on_close(self._left)
+        return response
 
     def _left(self) -> None:
         self._taken -= 1

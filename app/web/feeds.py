@@ -1,8 +1,8 @@
-"""All workers' logs on the master's page.
+"""This module collects the logs of all workers for the master's web UI.
 
-A worker says in ``/nodes/<pod>`` where it is reached, and serves its own log, so the master needs no rights
-over pods. It reads the others' only while a page shows them. What comes is untrusted text: bounded here, and
-set as text by the page.
+Each worker publishes its URL in ``/nodes/<pod>`` and serves its own log, so the master needs no Kubernetes
+permissions on pods. The master reads the logs only while a page shows them. Log lines are untrusted: this
+module limits their size, and the page inserts them as plain text.
 """
 
 import logging
@@ -24,15 +24,20 @@ from app.zookeeper.surroundings import around
 log = logging.getLogger(__name__)
 
 _CONNECT_S = 2.0
-_SILENCE_S = 40.0  # a worker that has nothing to say says that more often
+_SILENCE_S = 40.0  # an idle worker sends heartbeats more often than this
 _AGAIN_S = 1.0
-_MOST_BYTES = 32_768  # in a line of the stream: JSON needs up to twelve for a letter
+_MOST_BYTES = 32_768  # per line of the stream; JSON needs up to twelve bytes for a character
 _LINES_KEPT = 100
 _LEVELS = ("DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL")
 
 
 class Feeds:
-    """The logs of all pods. ``urls``: where each is reached, as it says itself."""
+    """Follows the log of every pod, with one green thread for each.
+
+    Args:
+        stream: Receives the lines as ``log`` events.
+        urls: Returns the URL that each pod has published, by pod name.
+    """
 
     def __init__(self, stream: Stream, urls: Callable[[], Mapping[str, str]]) -> None:
         self._stream = stream
@@ -43,10 +48,12 @@ class Feeds:
         self._on = False
 
     def start(self) -> None:
+        """Start reading the logs."""
         self._on = True
         self.look()
 
     def stop(self) -> None:
+        """Stop reading the logs, and discard the lines that were kept."""
         self._on = False
         for reader in self._readers.values():
             reader.kill()
@@ -54,17 +61,17 @@ class Feeds:
         self._kept.clear()
 
     def look(self) -> None:
-        """Workers may have come or gone: read those that are there."""
+        """Start readers for workers that have joined, and stop those of workers that have left."""
         if not self._on:
             return
-        there = self._urls()
-        for pod in set(self._readers) - set(there):
+        urls = self._urls()
+        for pod in set(self._readers) - set(urls):
             self._readers.pop(pod).kill()
-        for pod in set(there) - set(self._readers):
+        for pod in set(urls) - set(self._readers):
             self._readers[pod] = eventlet.spawn(self._read, pod)
 
     def view(self) -> list[dict[str, Any]]:
-        """What is known, for a page that has just come."""
+        """Return the recent lines of each pod, for a page that has just connected."""
         return [{"pod": pod, "lines": list(lines)} for pod, lines in self._kept.items()]
 
     def _read(self, pod: str) -> None:
@@ -77,10 +84,10 @@ class Feeds:
             eventlet.sleep(zk.jittered(_AGAIN_S))
 
     def _follow(self, pod: str, url: str, after: int) -> None:
-        """Hand on one worker's lines, until it breaks off. Raises OSError, ValueError or Malformed."""
+        """Forward one worker's lines until it disconnects. Raises OSError, ValueError or Malformed."""
         with closing(connected(url)) as connection:
             connection.settimeout(_SILENCE_S)
-            # HTTP/1.0: an answer without chunks, which ends with its connection.
+            # With HTTP/1.0 the response is not chunked, and it ends when the connection closes.
             request = f"GET /logs HTTP/1.0\r\nHost: {pod}\r\nLast-Event-ID: {after}\r\n\r\n"
             connection.sendall(request.encode())
             with closing(connection.makefile("rb")) as lines:
@@ -102,7 +109,12 @@ class Feeds:
 
 
 def connected(url: str) -> Any:
-    """A green socket to the worker at the address that it says of itself. Raises OSError or ValueError."""
+    """Return a green socket that is connected to the URL that a worker has published.
+
+    Raises:
+        OSError: The connection failed or timed out.
+        ValueError: The URL does not have the form ``http://host:port``.
+    """
     parts = urlsplit(url)
     if parts.scheme != "http" or not parts.hostname or not parts.port:
         raise ValueError("not where a worker is")
@@ -111,10 +123,10 @@ def connected(url: str) -> Any:
 
 
 def _line(data: bytes) -> dict[str, Any]:
-    """One line as a worker tells it. Raises ValueError or Malformed."""
-    told = json_object(data)
-    number, at = told.get("n"), told.get("at")
+    """Parse and sanitize one log line from a worker. Raises ValueError or Malformed."""
+    fields = json_object(data)
+    number, at = fields.get("n"), fields.get("at")
     if not isinstance(number, int) or not isinstance(at, int | float):
         raise ValueError("not a line")
-    level = told["level"] if told.get("level") in _LEVELS else "INFO"
-    return {"n": number, "at": at, "level": level, "line": str(told.get("line"))[:MOST_LETTERS]}
+    level = fields["level"] if fields.get("level") in _LEVELS else "INFO"
+    return {"n": number, "at": at, "level": level, "line": str(fields.get("line"))[:MOST_LETTERS]}

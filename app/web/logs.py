@@ -1,4 +1,4 @@
-"""This worker's own log, as server-sent events on ``GET /logs``."""
+"""This module serves the worker's own log as server-sent events on ``GET /logs``."""
 
 import itertools
 import json
@@ -12,15 +12,15 @@ import eventlet
 
 _MOST_LINES = 300
 MOST_LETTERS = 2_000
-# Lines are written in tpool's threads, too, which must not wake a green thread: so it looks for itself, and
-# only while a listener follows.
+# Native tpool threads also log, and they must not wake a green thread. So each listener polls at this
+# interval while it is connected.
 _LOOK_S = 0.2
 _BEAT_S = 15.0
 _MOST_AT_ONCE = 100
 
 
 class Tail(logging.Handler):
-    """Keeps the last lines. Line numbers only grow, over restarts too."""
+    """A logging handler that keeps the latest lines. Line numbers always increase, even across restarts."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -29,6 +29,7 @@ class Tail(logging.Handler):
         self._lines: deque[dict[str, Any]] = deque(maxlen=_MOST_LINES)
 
     def emit(self, record: logging.LogRecord) -> None:
+        """Number and store one log record."""
         try:
             text = self.format(record)[:MOST_LETTERS]
         except Exception:  # noqa: BLE001 (as in logging's own handlers: a student's words may raise anything)
@@ -38,18 +39,18 @@ class Tail(logging.Handler):
         self._lines.append({"n": number, "at": at, "level": record.levelname, "line": text})
 
     def since(self, number: int) -> list[dict[str, Any]]:
-        """The lines after this one, oldest first; the newest of them if there are many."""
+        """Return the lines after line ``number``, oldest first. If there are many, return only the newest."""
         return [line for line in self._lines.copy() if line["n"] > number][-_MOST_AT_ONCE:]
 
     def follow(self, number: int = 0) -> Iterator[str]:
-        """One listener's stream, for as long as it listens."""
+        """Yield the lines after line ``number`` as server-sent events, with heartbeats, indefinitely."""
         yield ": welcome\n\n"
-        said_at = time.monotonic()
+        sent_at = time.monotonic()
         while True:
             for line in self.since(number):
-                number, said_at = line["n"], time.monotonic()
+                number, sent_at = line["n"], time.monotonic()
                 yield f"id: {number}\ndata: {json.dumps(line)}\n\n"
-            if time.monotonic() - said_at > _BEAT_S:
-                said_at = time.monotonic()
+            if time.monotonic() - sent_at > _BEAT_S:
+                sent_at = time.monotonic()
                 yield ": still here\n\n"
             eventlet.sleep(_LOOK_S)

@@ -1,8 +1,8 @@
-"""What the page shows of the quorum objects: the five replicas of the last one, and their hosts.
+"""This module provides the web UI's view of a quorum object: its five replicas and their hosts.
 
-Two are followed: the page's own register, and the youngest of the jobs' matrices. The last one is the one
-that was written last, or asked for last. A job's matrix goes with its job; its last state stays on
-the page until another comes.
+Two objects are watched: the UI's own register and the newest job matrix. The UI shows the one that was
+written or requested last. A matrix is deleted with its job, and its last state remains visible until
+another object replaces it.
 """
 
 import hashlib
@@ -20,13 +20,18 @@ from app.zookeeper.roots import children
 
 REGISTER = "page_register"
 
-# A job's matrix is written five times within milliseconds: that is one look, and not five.
+# A job's matrix is written to five replicas within milliseconds. The pause turns five reads into one.
 _PAUSE_S = 0.07
 _MOST_LETTERS = 60
 
 
 class Objects(PacedWatcher):
-    """Follows ``/hosts`` and ``/objects``."""
+    """Watches ``/hosts`` and ``/objects``, and keeps a view of the most recently used object.
+
+    Args:
+        client: The ZooKeeper client.
+        tell: Called when the view changes.
+    """
 
     def __init__(self, client: Any, tell: Notify) -> None:
         super().__init__(client, "the page's objects", tell, _PAUSE_S)
@@ -37,7 +42,7 @@ class Objects(PacedWatcher):
         self._touched: dict[str, float] = {}  # id -> when it was last written or asked for
 
     def touch(self, name: str) -> None:
-        """A user has asked for this one."""
+        """Show the object ``name``, if it is being watched, because a user has requested it."""
         if name in self._followed:
             self._touched[name] = time.monotonic()
             self._choose()
@@ -52,13 +57,13 @@ class Objects(PacedWatcher):
             if not changed or name in fresh or any(path.startswith(f"{root}/") for path in changed):
                 self._look_at_replicas(name, deadline)
         if not changed or any(path.startswith(paths.HOSTS) for path in changed):
-            # Last: a small job's matrix is gone within some 50 ms.
+            # Read the hosts last, because a small job's matrix is deleted within about 50 ms.
             found = observed.hosts(self._client, N, deadline, self.changed)
             self._hosts = [host.name if host else None for host in found]
         self._choose()
 
     def _look_at_names(self, deadline: zk.Deadline) -> set[str]:
-        """Which objects there are; returns those that are new to us and followed from now on."""
+        """List the objects, choose which to watch, and return the newly watched names."""
         names = set(paths.usable(children(self._client, paths.OBJECTS, deadline, self.changed)))
         fresh = names - self._known
         self._known = names
@@ -74,10 +79,10 @@ class Objects(PacedWatcher):
         found = observed.znodes(self._client, name, N, deadline, self.changed)
         written = max((stat.mzxid for _, stat in filter(None, found)), default=0)
         if not written:
-            return  # gone since it was listed: what we have seen of it stays
+            return  # deleted since it was listed, so keep its last known state
         if written > self._followed[name][0]:
             self._touched[name] = time.monotonic()
-        self._followed[name] = (written, [None if one is None else read(one[0]) for one in found])
+        self._followed[name] = (written, [None if znode is None else read(znode[0]) for znode in found])
 
     def _choose(self) -> None:
         view = dict(self.view or {"id": None, "replicas": [None] * N})
@@ -89,7 +94,7 @@ class Objects(PacedWatcher):
 
 
 def read(data: bytes) -> dict[str, Any]:
-    """What can be shown of a replica's bytes."""
+    """Decode a replica's bytes and describe them for the UI, or return the decoding error."""
     try:
         return described(decode(data))
     except Malformed as error:
@@ -97,7 +102,7 @@ def read(data: bytes) -> dict[str, Any]:
 
 
 def described(held: Versioned) -> dict[str, Any]:
-    """What can be shown of what a replica holds."""
+    """Return the version, digest and size of a replica's value, and its beginning if it is printable."""
     text = held.value[: 4 * _MOST_LETTERS].decode(errors="replace")[:_MOST_LETTERS]
     return {
         "counter": held.version.counter,

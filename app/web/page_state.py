@@ -1,4 +1,7 @@
-"""Everything that a page shows under one master, and when it is watched: while a page is open."""
+"""This module assembles the state that the web UI shows during one master's term.
+
+The state is watched only while a page is open.
+"""
 
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
@@ -21,43 +24,63 @@ from app.worker import Worker
 
 _LISTED = 10  # as many as a page shows
 _FIRST_LOOK_S = 1.0
-_CHRONICLE = "page.json"  # below the shared volume's root
-Route = tuple[str, str, Callable[..., Any]]  # (rule, method, view): as the site's own
-# Tell all pages of an event of this kind; its data is made when it is sent.
+_CHRONICLE = "page.json"  # relative to the root of the shared volume
+Route = tuple[str, str, Callable[..., Any]]  # (URL rule, HTTP method, view function)
+# Sends an event to all pages. It takes the event's kind and a function that builds the data at send time.
 Tell = Callable[[str, Callable[[], Any]], None]
 
 
 class Extra(Protocol):
-    """A part of the page that a worker has only where it is switched on."""
+    """An optional extension of the web UI, which a worker has only if it is enabled."""
 
     def routes(self, worker: Worker) -> Iterable[Route]:
-        """What this worker answers beside the usual."""
+        """Return the routes that the extension adds to the worker."""
 
     def start(self, worker: Worker, master: Master, tell: Tell, chronicle: Chronicle) -> None:
-        """The first page is open, and this worker leads. ``chronicle``: for what has happened."""
+        """Start the extension. This is called on the master when the first page opens.
+
+        Args:
+            worker: This worker.
+            master: The worker's current master role.
+            tell: Sends an event to all pages.
+            chronicle: The event log, which also saves state for the next master.
+        """
 
     def stop(self) -> None:
-        """The last page has gone, or another leads."""
+        """Stop the extension, because the last page has closed or the master has changed."""
 
     def heard(self, what: str, news: Any) -> None:
-        """What a page is told, too. Never blocks.
+        """Handle an event that the pages also receive. This must not block.
 
-        ``what``: "pods", their view; "step", a transaction's, with its job's id; "progress", a job's.
+        Args:
+            what: The kind of event: ``"pods"``, ``"step"`` or ``"progress"``.
+            news: Respectively the view of the pods, a transaction's step and job id, or a job's progress.
         """
 
     @property
     def view(self) -> dict[str, Any]:
-        """All of it, for a page that has just come."""
+        """The extension's complete state, for a page that has just connected."""
 
     def first_look(self) -> None:
-        """Return when one has been taken at what the view shows."""
+        """Wait until the data behind ``view`` has been read for the first time."""
 
     def runs_lesson(self, page: str) -> bool:
-        """Whether this page does, or did last: it always has a place."""
+        """Return whether this page runs the lesson, or was the last to run it.
+
+        That page may open an event stream even when the usual limit is reached.
+        """
 
 
 class PageState:
-    """The parts of the page."""
+    """Owns the components of the web UI's state, and starts and stops them as listeners come and go.
+
+    Attributes:
+        master: The master role that this state belongs to.
+        trail: The timings of the last uploads.
+        previews: The thumbnails of job inputs and outputs.
+        backlog: Returns the recent log lines of all pods.
+        touch: Selects a quorum object for display.
+    """
 
     def __init__(self, worker: Worker, master: Master, stream: Stream, extra: Extra | None) -> None:
         self._worker = worker
@@ -75,16 +98,22 @@ class PageState:
         self.backlog = self._feeds.view
         self.touch = self._objects.touch
         self.previews = Previews(worker.own.shared, worker.own.computing)
-        for who in (PAGE, LOGS):
-            if stream.there(who):
-                self.audience(who, there=True)
+        for kind in (PAGE, LOGS):
+            if stream.there(kind):
+                self.audience(kind, there=True)
 
     def stop(self) -> None:
-        for who in (LOGS, PAGE):
-            self.audience(who, there=False)
+        """Stop all watchers and log readers."""
+        for kind in (LOGS, PAGE):
+            self.audience(kind, there=False)
 
     def audience(self, who: str, there: bool) -> None:
-        """The first of these listeners has come, or the last has gone."""
+        """Start or stop the components that one kind of listener needs.
+
+        Args:
+            who: ``PAGE`` or ``LOGS``.
+            there: True if the first such listener has connected, and False if the last one has left.
+        """
         if who == LOGS:
             (self._feeds.start if there else self._feeds.stop)()
             return
@@ -102,14 +131,17 @@ class PageState:
             self.previews.release()
 
     def job(self, progress: Progress) -> None:
-        """A job has made progress."""
+        """Update the task grid, the event log and the previews with a job's progress."""
         self._grid.take(progress)
         if self._stream.there(PAGE):
             self._note_job(progress)
             self.previews.hold(progress)
 
     def first_look(self) -> None:
-        """Return when one has been taken, or soon: a new truth beside an old one misleads."""
+        """Wait, for at most a second, until the state has been read for the first time.
+
+        A snapshot that mixed current and outdated parts would mislead the user.
+        """
         with eventlet.Timeout(_FIRST_LOOK_S, False):
             self.master.first_look()
             self._pods.first_look()
@@ -117,7 +149,7 @@ class PageState:
                 self._extra.first_look()
 
     def snapshot(self) -> dict[str, Any]:
-        """All of it, as of now; what has not been looked at yet is None, and follows in a moment."""
+        """Return the complete current state. A part that has not been read yet is None, and is sent later."""
         listed = self.master.jobs.last()[:_LISTED]
         for progress in reversed(listed):  # the grid keeps the latest
             self._grid.take(progress)
@@ -155,9 +187,9 @@ class PageState:
         if config is not None:
             words = f"chunk_size {config['chunk_size']} is published"
             note(f"config {config['version']}", "config", words, config["at"])
-        left = {one["pod"]: one["left"] for one in view["away"]}
+        left = {entry["pod"]: entry["left"] for entry in view["away"]}
         gone = {pod: ("gone", f"{pod} is out of reach: its session ended", at) for pod, at in left.items()}
-        self._chronicle.lasting("gone", gone, {one["pod"]: one["since"] for one in view["pods"]})
+        self._chronicle.lasting("gone", gone, {entry["pod"]: entry["since"] for entry in view["pods"]})
         self._chronicle.save()
 
     def _pods_changed(self) -> None:

@@ -1,7 +1,10 @@
-"""Small pictures of a job's input and output: a browser shows no TIFF, and should not be sent 75 megapixels.
+"""This module makes thumbnails of a job's input and output.
 
-An input is deleted when its job ends, perhaps before a page has asked for it. So while a page is open, the
-inputs of the last jobs are held open: a deleted file is gone only when it is closed.
+Browsers cannot display TIFF, and should not be sent an image of 75 megapixels.
+
+An input is deleted when its job ends, possibly before a page has requested the thumbnail. So while a page
+is open, the input files of the latest jobs are held open. A deleted file stays readable until it is
+closed.
 """
 
 import io
@@ -29,23 +32,33 @@ _MADE_KEPT = 20
 
 
 def _held(path: Path) -> IO[bytes]:
-    """What can be read though the file is deleted; Windows deletes none that is open."""
+    """Open a file so that it can be read after deletion. Windows cannot delete an open file, so copy it
+    there.
+    """
     return path.open("rb") if IS_POSIX else io.BytesIO(path.read_bytes())
 
 
 class Previews:
-    """Made once each, and one at a time: a class that looks must not cost its jobs their processor."""
+    """A cache of thumbnails.
+
+    Each thumbnail is made once, and only one is made at a time, so that a watching class does not take the
+    CPU from the jobs.
+
+    Args:
+        shared: The shared volume with the inputs and results.
+        computing: Runs the job code that draws a thumbnail.
+    """
 
     def __init__(self, shared: Volume, computing: Computing) -> None:
         self._shared = shared
         self._computing = computing
         self._turn = semaphore.Semaphore()
         self._inputs: dict[str, IO[bytes]] = {}
-        self._heard_of = set[str]()  # jobs: each is held once, whatever has displaced it since
+        self._heard_of = set[str]()  # job ids; an input that was evicted is not opened again
         self._made: dict[tuple[str, str], bytes] = {}
 
     def hold(self, progress: Progress) -> None:
-        """A job runs while a page is open: keep its input. Never blocks."""
+        """Hold the input of a running job open. This never blocks."""
         if progress.id not in self._heard_of and progress.result is None:
             self._heard_of.add(progress.id)
             eventlet.spawn(self._open, progress)
@@ -55,7 +68,7 @@ class Previews:
         try:
             opened = tpool.execute(_held, path)
         except OSError as error:
-            log.debug("%s: %s", path, error)  # not restored yet, say; its next progress makes us try again
+            log.debug("%s: %s", path, error)  # perhaps not restored yet; the next progress report retries
             self._heard_of.discard(progress.id)
             return
         if progress.id in self._inputs:
@@ -66,13 +79,13 @@ class Previews:
             self._inputs.pop(old).close()
 
     def release(self) -> None:
-        """No page is open any more."""
+        """Close all held inputs. This is called when the last page has closed."""
         self._heard_of.clear()
         while self._inputs:
             self._inputs.popitem()[1].close()
 
     def get(self, progress: Progress, which: str) -> bytes | None:
-        """A PNG of a job's input ("before") or output ("after"); None if there is none."""
+        """Return a PNG of a job's input (``"before"``) or output (``"after"``), or None if there is none."""
         with self._turn:
             key = (progress.id, which)
             if key not in self._made:
@@ -102,5 +115,5 @@ class Previews:
 
     def _small(self, progress: Progress, file: IO[bytes]) -> bytes:
         call = Preview(job=progress.manifest.job, most_px=MOST_PX)
-        # Of a text, say, there is nothing to see: that is not asked twice.
+        # Some jobs, such as those on text, have no thumbnail. The empty result is cached too.
         return self._computing.call(call, file, patience_s=_PATIENCE_S) or b""

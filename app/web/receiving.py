@@ -1,4 +1,4 @@
-"""Taking an upload from the wire: multipart, streamed to disk, hashed on the way."""
+"""This module receives a multipart upload, streams the file to disk, and hashes it on the way."""
 
 import re
 import unicodedata
@@ -14,25 +14,31 @@ from multipart import MultipartError, MultipartSegment, ParserLimitReached, Push
 from app.mapreduce.uploads import Spool, UploadDisk
 from app.web.answers import BadRequest, from_wire
 
-# Read from the socket at once: larger blocks are fresh memory every time, which is slow.
+# The size of one socket read. Larger blocks need a fresh allocation every time, which is slow.
 _BLOCK_BYTES = 1 << 16
-_MOST_FIELD_BYTES = 1 << 20  # the fields beside the file, together: a few bytes in fact
+_MOST_FIELD_BYTES = 1 << 20  # all fields except the file together; normally a few bytes
 _MOST_HEADER_BYTES = 1 << 16  # a name may be long
 _MOST_PARTS = 16
-_MOST_NAME = 200  # a name is for people: longer ones are cut
-# What would change the text around a name: control characters, line ends, halves of letters; and marks that
-# embed a direction or override it. Other spaces, and joiners of letters and emoji, are part of it.
+_MOST_NAME = 200  # names are only displayed, so longer ones are truncated
+# Characters that would disturb the text around a name: control characters, surrogates, line separators, and
+# marks that embed or override a text direction. Other spaces, and joiners of letters and emoji, are kept.
 _CONTROLS = {"Cc", "Cs", "Zl", "Zp"}
 _DIRECTIONS = {"LRE", "RLE", "LRO", "RLO", "PDF", "LRI", "RLI", "FSI", "PDI"}
-# Of a name that is written in ASCII somehow: enough for _MOST_NAME letters, and soon decoded.
+# The limit for an ASCII-encoded name. It is enough for _MOST_NAME characters, and quick to decode.
 _MOST_ENCODED = 4_000
-# A name in any alphabet as RFC 8187 has it: filename*=UTF-8''na%C3%AFve.png
+# Matches an RFC 8187 file name, such as filename*=UTF-8''na%C3%AFve.png
 _EXTENDED = re.compile(r";\s*filename\*\s*=\s*\"?([\w-]+)'[^']*'([^;\"]*)", re.ASCII | re.IGNORECASE)
 
 
 @dataclass
 class Received:
-    """What came: the file, its name, and the other fields."""
+    """A completely received upload.
+
+    Attributes:
+        spool: The file's contents on disk. The caller must close it.
+        name: The file's name, cleaned for display.
+        fields: The other fields of the form.
+    """
 
     spool: Spool
     name: str
@@ -40,7 +46,17 @@ class Received:
 
 
 def receive(disk: UploadDisk, most_bytes: int) -> Received:
-    """Read this request's multipart body. Raises BadRequest, TooLarge or OSError; then nothing is left."""
+    """Read the current request's multipart body. If this fails, no partial file is left on disk.
+
+    Args:
+        disk: Provides the spool file.
+        most_bytes: The maximum size of the file.
+
+    Raises:
+        BadRequest: The request is not a valid upload, or it was cut off.
+        TooLarge: The file exceeds ``most_bytes``.
+        OSError: The file cannot be written.
+    """
     boundary = request.mimetype_params.get("boundary")
     if request.mimetype != "multipart/form-data" or not boundary:
         raise BadRequest("send the file as multipart/form-data: curl -F image=@picture.png ...", 415)
@@ -67,7 +83,7 @@ def _read(boundary: str, length: int | None, form: "_Form") -> None:
             content_length=-1 if length is None else length,
             max_header_size=_MOST_HEADER_BYTES,
             max_segment_count=_MOST_PARTS,
-            header_charset="iso-8859-1",  # bytes as they came: see _text
+            header_charset="iso-8859-1",  # preserves the raw bytes for _text
         )
         for event in parser.parse_blocking(from_wire, _BLOCK_BYTES):
             form.take(event)
@@ -78,7 +94,7 @@ def _read(boundary: str, length: int | None, form: "_Form") -> None:
 
 
 class _Form:
-    """What has come of a form, part by part: at most one file, which goes to a spool, and small fields."""
+    """Collects the parts of a form: at most one file, which goes to a spool, and small fields."""
 
     def __init__(self, new_spool: Callable[[], Spool]) -> None:
         self.spool: Spool | None = None
@@ -89,7 +105,7 @@ class _Form:
         self._fields: list[tuple[str, bytearray]] = []
 
     def take(self, event: MultipartSegment | bytes | bytearray | None) -> None:
-        """The parser's next event: a part begins, has more bytes, or ends. Raises BadRequest, OSError."""
+        """Handle a parser event: the start, data or end of a part. Raises BadRequest or OSError."""
         if isinstance(event, MultipartSegment):
             self._part, name = event, _file_name(event)
             if name is None:
@@ -106,7 +122,7 @@ class _Form:
                 raise BadRequest("the form has too many or too large fields", 413)
 
     def received(self) -> Received:
-        """The form is whole. Raises BadRequest if it isn't an upload, or OSError."""
+        """Finish the form and return the upload. Raises BadRequest if it is invalid, or OSError."""
         if self.spool is None or self._file.name not in ("image", "file"):
             raise BadRequest("no file: send it as the field 'image', as in curl -F image=@picture.png ...")
         self.spool.finish()
@@ -121,7 +137,7 @@ class _Form:
 
 
 def _file_name(part: MultipartSegment) -> str | None:
-    """What a part calls its file, in any of the ways that clients have; None if it is no file."""
+    """Return a part's file name, in whichever encoding the client used, or None if it is not a file."""
     extended = _EXTENDED.search(part.header("Content-Disposition", ""))
     try:
         if extended is not None:
@@ -129,13 +145,13 @@ def _file_name(part: MultipartSegment) -> str | None:
         if part.filename is None:
             return None
         name = _text(part.filename)[:_MOST_ENCODED]
-        return str(make_header(decode_header(name))) if "=?" in name else name  # RFC 2047, as mail has it
-    except (MessageError, LookupError, UnicodeError):  # it only looks like one, or its alphabet is unknown
+        return str(make_header(decode_header(name))) if "=?" in name else name  # RFC 2047, as in email
+    except (MessageError, LookupError, UnicodeError):  # not really encoded, or an unknown charset
         return _text(part.filename or "")
 
 
 def _text(header: str) -> str:
-    """A header's bytes, read as Latin-1, as what they are: UTF-8, or else what Windows calls ANSI."""
+    """Decode a header that was read as Latin-1 again, as UTF-8 or else as Windows-1252."""
     data = header.encode("latin-1")
     try:
         return data.decode()
@@ -144,7 +160,7 @@ def _text(header: str) -> str:
 
 
 def _plain_name(name: str) -> str:
-    """The last part of a path, on one line: for people, and never for a file system."""
+    """Return the last component of a path as one line. It is safe to display, but not to use as a path."""
     last = name.replace("\\", "/").rpartition("/")[2]
     kept = (
         letter

@@ -1,7 +1,8 @@
-"""One listener and its limits.
+"""This module runs an HTTP listener and enforces its limits.
 
-eventlet.wsgi limits the size of a head, and the silence of a connection. It leaves open how long a whole head
-or body may take, how many connections there are of one address, and what happens without descriptors.
+eventlet.wsgi limits the size of a request head and the idle time of a connection. This module adds
+deadlines for a whole head and a whole body, limits the connections from one address, and handles running
+out of file descriptors.
 """
 
 import errno
@@ -23,11 +24,12 @@ from app.web.connections import PACE, Connection, Crowd, Pace, refusal
 
 log = logging.getLogger(__name__)
 
-# Descriptors for what isn't a connection: sessions, the hub, pipes, disks, logs of others.
+# File descriptors reserved for other uses: sessions, the eventlet hub, pipes, disks and other workers' logs.
 _OTHER_DESCRIPTORS = 64
 _FEWEST = 8
-_BACKLOG = 128  # a class that presses at once
-# accept() says these of the listener itself; all else passes: it is of one connection, or of the machine.
+_BACKLOG = 128  # enough for a class that clicks at the same time
+# These accept() errors mean that the listener is unusable. Any other error is temporary, and concerns one
+# connection or the machine.
 _LISTENER_GONE = {errno.EBADF, errno.EINVAL, errno.ENOTSOCK}
 _PAUSE_S = 0.05
 _COMPLAIN_EVERY_S = 60.0
@@ -35,18 +37,33 @@ _COMPLAIN_EVERY_S = 60.0
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Of one listener."""
+    """The limits of one listener.
 
-    # At once, and three quarters of them of one address (a class behind one router, or behind a tunnel, is
-    # one). By default a class of 300 with a phone each, its pages and its uploads.
+    Attributes:
+        connections: The maximum number of concurrent connections. Three quarters of them may come from one
+            address, because a class behind one router or tunnel shares an address. The default is enough
+            for a class of 300 with a phone each, plus pages and uploads.
+        head_s: The time allowed from the first byte of a request to the end of its head.
+        body_s: The time allowed for the whole body.
+        silence_s: A connection that is idle for this long is closed.
+    """
+
     connections: int = 640
-    head_s: float = 10.0  # from the first byte of a request to the end of its head
+    head_s: float = 10.0
     body_s: float = 600.0
-    silence_s: float = 60.0  # a connection that carries nothing this long is closed
+    silence_s: float = 60.0
 
 
 def listen(bind: str, port: int) -> Any:
-    """A green listener at one address, or at all (``settings.ALL``). Raises OSError."""
+    """Return a green listening socket.
+
+    Args:
+        bind: One address, or ``settings.ALL`` for all addresses.
+        port: The TCP port.
+
+    Raises:
+        OSError: The address cannot be bound.
+    """
     if bind == ALL and not socket.has_dualstack_ipv6():
         bind = "0.0.0.0"
     family = socket.AF_INET6 if ":" in bind else socket.AF_INET
@@ -55,7 +72,7 @@ def listen(bind: str, port: int) -> Any:
 
 
 def serve(listener: Any, application: Any, limits: Limits) -> None:
-    """Serve until the process ends. A slow or silent client costs a green thread and nothing else."""
+    """Serve a WSGI application until the process exits. A slow or idle client costs only a green thread."""
     # Each connection may have a file open, too.
     files = open_files(2 * limits.connections + _OTHER_DESCRIPTORS)
     most = max(_FEWEST, min(limits.connections, (files - _OTHER_DESCRIPTORS) // 2))
@@ -73,7 +90,7 @@ def serve(listener: Any, application: Any, limits: Limits) -> None:
 
 
 class _Listener:
-    """A listening socket whose accept() ends with a connection, or with its own end."""
+    """A listening socket whose ``accept`` retries after every error, unless the socket itself is unusable."""
 
     def __init__(self, sock: Any, shed: Callable[[], bool]) -> None:
         self._sock = sock
@@ -97,7 +114,7 @@ class _Listener:
 
 
 class _Protocol(wsgi.HttpProtocol):  # type: ignore[misc] # eventlet has no types
-    """A connection's requests, each with a deadline for its head and one for its body."""
+    """Handles the requests of one connection, with a deadline for each head and each body."""
 
     rfile: Any
     wfile: Any
@@ -106,16 +123,16 @@ class _Protocol(wsgi.HttpProtocol):  # type: ignore[misc] # eventlet has no type
         self._limits = limits
         self._head: Any = None
         self._pace: Pace = connection[PACE]
-        super().__init__(connection, server)  # which serves it to its end
+        super().__init__(connection, server)  # this call serves the connection until it closes
 
     def setup(self) -> None:
         super().setup()
         self.wfile = _Paced(self.wfile, self._pace)
 
     def handle_one_request(self) -> None:
-        eventlet.sleep(0)  # who sends many at once, and waits for no answer, would have all turns in a row
+        eventlet.sleep(0)  # yield, or a client that pipelines requests would starve the others
         try:
-            self.rfile.peek(1)  # until a request begins, only silence counts
+            self.rfile.peek(1)  # only the idle timeout applies until a request begins
             self._head = eventlet.Timeout(self._limits.head_s, TimeoutError("the head took too long"))
             super().handle_one_request()
         except ConnectionError:
@@ -125,7 +142,7 @@ class _Protocol(wsgi.HttpProtocol):  # type: ignore[misc] # eventlet has no type
                 self._head.cancel()
 
     def parse_request(self) -> bool:
-        self.conn_state[2] = wsgi.STATE_IDLE  # a request line is no request yet: the crowd may shed it
+        self.conn_state[2] = wsgi.STATE_IDLE  # until the head is complete, the pool may close this connection
         self.rfile.fp = _Lines(self.rfile.fp)
         return bool(super().parse_request())
 
@@ -142,7 +159,7 @@ class _Protocol(wsgi.HttpProtocol):  # type: ignore[misc] # eventlet has no type
         try:
             super().finish()
         finally:
-            self.rfile.close()  # left open where the last answer can't be sent, it keeps the descriptor
+            self.rfile.close()  # otherwise the descriptor leaks if the last response cannot be sent
 
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
         del explain
@@ -151,7 +168,7 @@ class _Protocol(wsgi.HttpProtocol):  # type: ignore[misc] # eventlet has no type
 
 
 class _Lines:
-    """What a head is read from: one that breaks off is no request, though http.client takes it for one."""
+    """Reads a request head and rejects a truncated one, which http.client would accept as complete."""
 
     def __init__(self, file: Any) -> None:
         self._file = file
@@ -164,7 +181,7 @@ class _Lines:
 
 
 class _Timely:
-    """What a body is read from: all of it has to arrive within a time."""
+    """Reads a request body, all of which must arrive before a deadline."""
 
     def __init__(self, file: Any, seconds: float, pace: Pace) -> None:
         self._file = file
@@ -182,14 +199,14 @@ class _Timely:
         if (left_s := self._until - time.monotonic()) <= 0:
             raise late
         with eventlet.Timeout(left_s, late), self._pace.waiting():
-            eventlet.sleep(0)  # chunks may be tiny, and all be there
+            eventlet.sleep(0)  # yield, because many tiny chunks may already be buffered
             data = read(size)
         self._pace.moved(len(data))
         return data
 
 
 class _Paced:
-    """What an answer is written to: its client may take its time."""
+    """Writes a response, and measures how long the client takes to read it."""
 
     def __init__(self, file: Any, pace: Pace) -> None:
         self._file = file
@@ -206,7 +223,7 @@ class _Paced:
 
 
 class _Quiet:
-    """What eventlet.wsgi writes about broken connections: for the log, not for the screen."""
+    """Sends the messages of eventlet.wsgi about broken connections to the debug log."""
 
     def write(self, text: str) -> None:
         log.debug("%s", text.rstrip())

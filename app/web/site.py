@@ -1,4 +1,7 @@
-"""The routes. A worker that isn't the master names the master."""
+"""This module defines a worker's HTTP routes.
+
+Most routes are served only by the master. Any other worker responds with an error that names the master.
+"""
 
 import base64
 import hashlib
@@ -36,14 +39,21 @@ _DOWNLOAD = re.compile(r"(?P<id>[0-9a-f-]{36})_final\.[a-z0-9]{1,5}")
 _PREVIEW = re.compile(r"(?P<id>[0-9a-f-]{36})_(?P<which>before|after)\.png")
 _JOB_ID = re.compile(r"[0-9a-f-]{36}")
 STATIC = Path(__file__).parent / "static"
-# A class with two pages each, and what the master reads of a worker's log. Well below the connections.
+# Enough for a class with two pages each, plus the master's log reader. It is well below the connection limit.
 _MOST_STREAMS = 100
-# Of the probes' own listener. A kubelet asks for one thing at a time, and is near.
+# The limits of the probe listener. A kubelet sends one request at a time, from the same node.
 PROBE_LIMITS = Limits(connections=32, head_s=2.0, body_s=2.0, silence_s=10.0)
 
 
 def site(worker: Worker, events: Events, tail: Tail, more: Iterable[Route] = ()) -> Flask:
-    """The application of one worker; ``tail``: its log; ``more``: routes that were switched on."""
+    """Return the Flask application of one worker.
+
+    Args:
+        worker: The worker to serve.
+        events: The source of ``/events``.
+        tail: The worker's log, for ``/logs``.
+        more: Additional routes from optional extensions.
+    """
     app = Flask("app.web", static_folder=str(STATIC), static_url_path="/static")
     answers.guarded(app, worker.own.settings, worker.own.local)
     app.json.sort_keys = False  # type: ignore[attr-defined] # the default provider has it
@@ -72,22 +82,25 @@ def site(worker: Worker, events: Events, tail: Tail, more: Iterable[Route] = ())
 
 
 def _below(app: Flask) -> Callable[..., Any]:
-    """Answers, too, where a proxy leaves the folder in which it shows us in front of a route."""
-    ours, answer = {rule.rule.split("/")[1] for rule in app.url_map.iter_rules()}, app.wsgi_app
+    """Wrap the application so that its routes also match behind a path prefix that a proxy has left in."""
+    first_segments, wsgi_app = {rule.rule.split("/")[1] for rule in app.url_map.iter_rules()}, app.wsgi_app
 
     def without_folder(environ: dict[str, Any], start: Any) -> Any:
         parts = environ["PATH_INFO"].split("/")
-        at = next((at for at, part in enumerate(parts) if at and part in ours), 0)
+        at = next((at for at, part in enumerate(parts) if at and part in first_segments), 0)
         if at:
             environ["SCRIPT_NAME"] += "/".join(parts[:at])
             environ["PATH_INFO"] = "/" + "/".join(parts[at:])
-        return answer(environ, start)
+        return wsgi_app(environ, start)
 
     return without_folder
 
 
 def probe_site(worker: Worker) -> Flask:
-    """The probes alone, for a listener of their own (``PROBE_PORT``): strangers can't fill it."""
+    """Return an application that serves only the health probes.
+
+    It runs on a separate listener (``PROBE_PORT``), so that other clients cannot use up its connections.
+    """
     app = Flask("app.web", static_folder=None)
     for view in _probes(worker):
         app.add_url_rule(f"/{view.__name__}", view.__name__, view)
@@ -96,10 +109,10 @@ def probe_site(worker: Worker) -> Flask:
 
 
 def _probes(worker: Worker) -> tuple[Callable[[], Answer], Callable[[], Answer]]:
-    """Whether a worker lives, and whether it is of use."""
+    """Return the view functions of the liveness probe and the readiness probe."""
 
     def healthz() -> Answer:
-        """The event loop turns. An unreachable ZooKeeper is no reason to restart us."""
+        """Report that the event loop runs. An unreachable ZooKeeper is no reason to restart the worker."""
         return jsonify({"ok": True})
 
     def readyz() -> Answer:
@@ -118,7 +131,7 @@ class _Routes:
         self._seats = Seats(_MOST_STREAMS)
 
     def _master(self) -> Master:
-        """The master that this worker is. Raises NotMaster, which names it."""
+        """Return this worker's master role. Raises NotMaster, whose message names the current master."""
         if (master := self._worker.master) is not None:
             return master
         life = self._worker.life
@@ -127,12 +140,12 @@ class _Routes:
         except zk.NO_REPLY:
             leader = None
         if leader is not None and leader[0] == self._own.name:
-            leader = None  # it is about to lead
-        who = f"the master is {leader[0]}, at {leader[1]}" if leader else "no worker leads at the moment"
-        raise NotMaster(f"{self._own.name} is a worker: {who}")
+            leader = None  # this worker is about to become the master
+        hint = f"the master is {leader[0]}, at {leader[1]}" if leader else "no worker leads at the moment"
+        raise NotMaster(f"{self._own.name} is a worker: {hint}")
 
     def page(self) -> Any:
-        """The page. A worker serves it to a browser, too: the page names the master, and looks for it."""
+        """Serve the web UI. Other workers also serve it to browsers, and it then looks for the master."""
         status = 200
         try:
             self._master()
@@ -148,21 +161,22 @@ class _Routes:
         return Response(page, status, mimetype="text/html", headers=headers)
 
     def upload(self) -> Answer:
+        """Receive a file and submit it as a job. An ``Idempotency-Key`` header determines the job's id."""
         key = request.headers.get("Idempotency-Key", "").strip()
         self._master().admit(job_id_for(key) if key else None)
         self._own.computing.warm()  # while the upload arrives
         with self._worker.uploads.taking(request.content_length):
             received = receive(self._own.disk, self._own.local.max_upload_bytes)
             try:
-                return self._submit(self._master(), received)  # another may lead by now
+                return self._submit(self._master(), received)  # the master may have changed
             finally:
                 tpool.execute(received.spool.close)
 
     def _submit(self, master: Master, received: Received) -> Answer:
-        asked = received.fields.get("job", jobs.DEFAULT)
-        kind = {name.lower(): name for name in jobs.names()}.get(asked.lower())
+        requested = received.fields.get("job", jobs.DEFAULT)
+        kind = {name.lower(): name for name in jobs.names()}.get(requested.lower())
         if kind is None:
-            raise BadRequest(f"there is no job {asked[:100]!r}: there are {', '.join(jobs.names())}")
+            raise BadRequest(f"there is no job {requested[:100]!r}: there are {', '.join(jobs.names())}")
         key = request.headers.get("Idempotency-Key", "").strip()
         job_id = job_id_for(key) if key else str(uuid.uuid4())
         try:
@@ -174,21 +188,21 @@ class _Routes:
         return jsonify({"job_id": progress.id, "state": progress.state}), 200
 
     def jobs(self) -> Answer:
-        """The last jobs; ``?before=<id>`` goes on from there. ``Link`` has the next page, if there is one."""
+        """List the latest jobs, or those before ``?before=<id>``. ``Link`` points to the next page."""
         master, before = self._master(), request.args.get("before")
         jobs = master.jobs
         if before is None:
-            master.first_look()  # where it has just begun to lead
+            master.first_look()  # waits if this worker has just become the master
             jobs.load()
             listed: list[Progress] | None = jobs.last()
         else:
             listed = jobs.before(before) if _JOB_ID.fullmatch(before) else None
         if listed is None:
             return error(404, "there is no such job")
-        answer = jsonify([answers.job_view(progress) for progress in listed])
+        response = jsonify([answers.job_view(progress) for progress in listed])
         if len(listed) >= LISTED and listed[-1].number:
-            answer.headers["Link"] = f'</jobs?before={listed[-1].id}>; rel="next"'  # RFC 8288
-        return answer
+            response.headers["Link"] = f'</jobs?before={listed[-1].id}>; rel="next"'  # RFC 8288
+        return response
 
     def job(self, job_id: str) -> Answer:
         master = self._master()
@@ -199,8 +213,8 @@ class _Routes:
 
     def download(self, name: str) -> Any:
         master = self._master()
-        fits = _DOWNLOAD.fullmatch(name)
-        progress = master.jobs.find(fits["id"]) if fits else None
+        match = _DOWNLOAD.fullmatch(name)
+        progress = master.jobs.find(match["id"]) if match else None
         if progress is None or progress.result is None or answers.download_path(progress) != request.path:
             return error(404, "there is no such result")
         return download(progress.result, self._own.shared.result(progress.result.file or ""))
@@ -212,39 +226,41 @@ class _Routes:
         return jsonify({"nodes": life.cluster()})
 
     def events(self) -> Any:
-        """``?page`` adds what the page shows, ``&logs`` all workers' logs; ``&after=<id>`` resumes."""
-        master, asked = self._master(), request.args
-        after = request.headers.get("Last-Event-ID") or asked.get("after", "")
-        heard = {PLAIN}
-        if PAGE in asked:
-            heard |= {PAGE, LOGS} & asked.keys()
-        more = SPARE if self._events.runs_lesson(asked.get(PAGE, "")) else -SPARE if "look" in asked else 0
-        return self._seats.stream(self._events.follow(self._worker, master, frozenset(heard), after), more)
+        """Stream events. ``?page`` adds the UI's state, ``&logs`` all logs, and ``&after=<id>`` resumes."""
+        master, query = self._master(), request.args
+        after = request.headers.get("Last-Event-ID") or query.get("after", "")
+        wants = {PLAIN}
+        if PAGE in query:
+            wants |= {PAGE, LOGS} & query.keys()
+        more = SPARE if self._events.runs_lesson(query.get(PAGE, "")) else -SPARE if "look" in query else 0
+        return self._seats.stream(self._events.follow(self._worker, master, frozenset(wants), after), more)
 
     def logs(self) -> Any:
-        """This worker's own log, and not only the master's."""
+        """Stream this worker's log. Every worker serves this route."""
         after = request.headers.get("Last-Event-ID", "")
         return self._seats.stream(self._tail.follow(number_of(after)))
 
     def preview(self, name: str) -> Answer:
         master = self._master()
-        fits = _PREVIEW.fullmatch(name)
-        progress = master.jobs.find(fits["id"]) if fits else None
-        if fits is None or progress is None:
+        match = _PREVIEW.fullmatch(name)
+        progress = master.jobs.find(match["id"]) if match else None
+        if match is None or progress is None:
             return error(404, "there is no such job")
-        made = self._events.page_state(self._worker, master).previews.get(progress, fits["which"])
-        if made is None:
-            return Response(status=204)  # a text, or no longer kept: no error in a browser's console
-        return Response(made, mimetype="image/png", headers={"Cache-Control": "private, max-age=3600"})
+        png = self._events.page_state(self._worker, master).previews.get(progress, match["which"])
+        if png is None:
+            # a text job or an expired file; 204 avoids an error in the browser console
+            return Response(status=204)
+        return Response(png, mimetype="image/png", headers={"Cache-Control": "private, max-age=3600"})
 
     def config(self) -> Answer:
         return jsonify(actions.configure(self._master().client, body_of())), 200
 
     def quorum(self) -> Answer:
+        """Write or read the web UI's quorum register, depending on the request path."""
         master, op = self._master(), request.path.removeprefix("/quorum/")
         state = self._events.page_state(self._worker, master)
         body = body_of()
         value = actions.value_of(body) if op == "write" else b""
-        told, status = actions.quorum(Replicas(REGISTER, [master.client] * N), op, value)
-        state.touch(REGISTER)  # a read writes nothing, and is to be seen nevertheless
-        return jsonify(told), status
+        result, status = actions.quorum(Replicas(REGISTER, [master.client] * N), op, value)
+        state.touch(REGISTER)  # a read may change no znode, but the UI should still show it
+        return jsonify(result), status

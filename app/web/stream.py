@@ -1,11 +1,15 @@
-"""Server-sent events that resume where they stopped: written once for all listeners.
+"""This module implements a resumable stream of server-sent events, serialized once for all listeners.
 
-An event is told as (kind, key, how to make its data). Within a moment only the latest of each key counts,
-and its data is made when the moment is over: a job of 4,000 tasks costs a dozen events a second and not
-thousands. Every event has an id, ``<stream>.<number>``; the last ones are kept, so a listener that comes back
-with the id of the last that it has had gets those that it missed, and one that has missed too much, or comes
-back to another master, gets a snapshot of everything. No connection holds up the others: each has a
-bounded queue, and one that overflows is emptied and given a snapshot as well.
+An event is reported as a kind, a key and a function that builds its data. Events are batched over a short
+interval. Only the latest event of each kind and key is sent, and its data is built at the end of the
+interval. A job of 4,000 tasks therefore costs about a dozen events per second instead of thousands.
+
+Every event except a log line has an id of the form ``<stream>.<number>``, and the latest events are kept.
+A page that reconnects with the last id that it received gets the events that it missed. If it has missed
+too many, or if it reconnects to another master, it gets a snapshot of the whole state instead.
+
+A slow connection does not delay the others, because each has a bounded queue. When the queue of a page
+overflows, it is emptied and the page gets a snapshot.
 """
 
 import json
@@ -18,17 +22,18 @@ from typing import Any
 import eventlet
 from eventlet import queue
 
-PLAIN, PAGE, LOGS = "plain", "page", "logs"  # kinds of listeners: all, a page, a page that shows logs
+PLAIN, PAGE, LOGS = "plain", "page", "logs"  # listener kinds: any client, a page, a page that shows logs
 Wants = frozenset[str]
 
-# Events within this time are one message: well below a promise of 100 ms. It grows with a class of pages.
+# Events within _MOMENT_S are sent as one message, well within the target latency of 100 ms. The interval
+# grows in proportion when there are more than _FEW listeners.
 _MOMENT_S, _FEW = 0.06, 10
 _MOST_WAITING = 100  # messages in one listener's queue
-_MOST_KEPT = 300  # events for listeners that come back
-_MOST_DIGITS = 20  # of an event's number: microseconds of the clock need 16
-# A page that was left may be back at once (a reload, a lost connection): this long it still counts as there.
+_MOST_KEPT = 300  # events kept for listeners that reconnect
+_MOST_DIGITS = 20  # in an event's number; a timestamp in microseconds needs 16
+# A disconnected page counts as present for this long, because it may be reloading or reconnecting.
 _LINGER_S = 20.0
-_BEAT_S = 10.0  # a sign of life, so that a dead connection is noticed on both sides
+_BEAT_S = 10.0  # the heartbeat interval; it lets both sides detect a dead connection
 _FOR_ALL = {"job", "cluster"}
 
 Make = Callable[[], Any]
@@ -52,10 +57,14 @@ class _Subscriber:
 
 
 class Stream:
-    """All listeners of this worker."""
+    """Delivers events to a set of listeners.
+
+    Attributes:
+        on_audience: Called with ``PAGE`` or ``LOGS`` and True when the first listener of that kind
+            connects. Called with False when the last one has left.
+    """
 
     def __init__(self) -> None:
-        # The first of these (PAGE, LOGS) has come (True), or the last is gone (False).
         self.on_audience: Callable[[str, bool], None] = lambda who, there: None
         self._listeners: set[_Subscriber] = set()
         self._there = {PAGE: 0, LOGS: 0}
@@ -65,22 +74,26 @@ class Stream:
         self.restart()
 
     def there(self, who: str) -> bool:
-        """Whether a listener of this kind is there, or was a moment ago."""
+        """Return whether a listener of this kind (``PAGE`` or ``LOGS``) is connected, or recently was."""
         return self._there[who] > 0
 
     def restart(self) -> None:
-        """What comes now does not go on from what was before: an id of that is unknown."""
+        """Begin a new sequence of event ids, so that no listener can resume from an earlier id."""
         self._name = f"{time.time_ns():x}"
         self._number = 0
         self._kept: deque[tuple[int, str, str]] = deque(maxlen=_MOST_KEPT)
         self._pending = {}
 
-    # -- telling --
+    # -- sending --
 
     def tell(self, kind: str, key: Hashable, make: Make, *, urgent: bool = False) -> None:
-        """Something has happened. ``make`` gives its data, or None if there is nothing new after all.
+        """Report an event. This never blocks, and does nothing if there are no listeners.
 
-        Never blocks, and costs nothing without listeners.
+        Args:
+            kind: The event's name in the stream.
+            key: A pending event with the same kind and key is replaced.
+            make: Called at send time. It returns the event's data, or None if there is nothing to send.
+            urgent: Send at once, without waiting for the end of the batching interval.
         """
         if not self._listeners and not self._there[PAGE]:
             return
@@ -93,7 +106,7 @@ class Stream:
             self._flusher = eventlet.spawn_after(due_s, self.flush)
 
     def flush(self) -> None:
-        """Send what has been told."""
+        """Build the pending events and put them in the listeners' queues."""
         flusher, self._flusher = self._flusher, None
         if flusher is not None:
             flusher.cancel()
@@ -113,35 +126,44 @@ class Stream:
 
     def _numbered(self, kind: str, data: Any) -> str:
         if kind == "log":
-            return _event(kind, data)  # a line has a number of its own, and its worker keeps it
+            return _event(kind, data)  # log lines have their own numbers, and their worker keeps them
         self._number += 1
         text = _event(kind, data, f"{self._name}.{self._number}")
         self._kept.append((self._number, kind, text))
         return text
 
-    # -- following --
+    # -- listening --
 
     def follow(
         self,
         wants: Wants,
-        after: str,  # the id of the last event that it has had; empty at first
+        after: str,
         still: Callable[[], bool],
-        snapshot: Make,  # everything that a page shows, as of now
-        backlog: Callable[[], Iterable[Any]],  # the known log lines; a listener skips those that it has
-        ready: Callable[[], None] = lambda: None,  # returns when a first snapshot can be taken
+        snapshot: Make,
+        backlog: Callable[[], Iterable[Any]],
+        ready: Callable[[], None] = lambda: None,
     ) -> Iterator[str]:
-        """One listener's stream, until it goes away, or ``still()`` ends: then it asks elsewhere."""
+        """Yield one listener's messages until it disconnects or ``still`` returns false.
+
+        Args:
+            wants: The kinds of events that the listener subscribes to: ``PLAIN``, ``PAGE`` or ``LOGS``.
+            after: The id of the last event that the listener received, or empty on its first connection.
+            still: Returns false when the stream must end. The listener then reconnects elsewhere.
+            snapshot: Returns the complete current state of the page.
+            backlog: Returns the known log lines. A listener skips those that it already has.
+            ready: Blocks until the first snapshot can be taken.
+        """
 
         def whole() -> str:
-            self.flush()  # what is older than the snapshot must not come after it
+            self.flush()  # older events must not arrive after the snapshot
             return _event("snapshot", snapshot(), f"{self._name}.{self._number}")
 
-        with self._listening(wants) as mine:
+        with self._listening(wants) as listener:
             yield ": welcome\n\n"
             if PAGE in wants:
                 if (missed := self._missed(wants, after)) is None:
                     ready()
-                    mine.clear()  # what came meanwhile is in the snapshot
+                    listener.clear()  # the snapshot includes the events queued so far
                     missed = whole()
                 yield missed
             if LOGS in wants:
@@ -149,35 +171,35 @@ class Stream:
             while still():
                 message = _event("beat", {}) if PAGE in wants else ": still here\n\n"
                 with suppress(queue.Empty):
-                    message = mine.queue.get(timeout=_BEAT_S)
-                if mine.lost and PAGE in wants:
-                    mine.lost, message = False, whole()
+                    message = listener.queue.get(timeout=_BEAT_S)
+                if listener.lost and PAGE in wants:
+                    listener.lost, message = False, whole()
                 yield message
 
     @contextmanager
     def _listening(self, wants: Wants) -> Iterator[_Subscriber]:
         if not self._listeners and not self._there[PAGE]:
-            self.restart()  # without listeners nothing was kept
-        mine = _Subscriber(wants)
-        self._listeners.add(mine)
-        for who in wants & self._there.keys():
-            self._there[who] += 1
-            if self._there[who] == 1:
-                self.on_audience(who, True)
+            self.restart()  # no events were kept while there were no listeners
+        listener = _Subscriber(wants)
+        self._listeners.add(listener)
+        for kind in wants & self._there.keys():
+            self._there[kind] += 1
+            if self._there[kind] == 1:
+                self.on_audience(kind, True)
         try:
-            yield mine
+            yield listener
         finally:
-            self._listeners.discard(mine)
+            self._listeners.discard(listener)
             eventlet.spawn_after(_LINGER_S, self._left, wants)
 
     def _left(self, wants: Wants) -> None:
-        for who in wants & self._there.keys():
-            self._there[who] -= 1
-            if not self._there[who]:
-                self.on_audience(who, False)
+        for kind in wants & self._there.keys():
+            self._there[kind] -= 1
+            if not self._there[kind]:
+                self.on_audience(kind, False)
 
     def _missed(self, wants: Wants, after: str) -> str | None:
-        """The events behind ``after``, as one message; None where they are unknown."""
+        """Return the events after the id ``after`` as one message, or None if they are not all kept."""
         name, _, text = after.partition(".")
         number = number_of(text, unknown=-1)
         if name != self._name or not 0 <= number <= self._number:
@@ -190,7 +212,7 @@ class Stream:
 
 
 def number_of(text: str, unknown: int = 0) -> int:
-    """The number of an event as a listener says it; ``unknown`` where it says anything else."""
+    """Parse an event number that a listener has sent. Return ``unknown`` if it is not a valid number."""
     return int(text) if text.isdecimal() and len(text) <= _MOST_DIGITS else unknown
 
 
@@ -199,6 +221,6 @@ def _hears(wants: Wants, kind: str) -> bool:
 
 
 def _event(kind: str, data: Any, number: str = "") -> str:
-    """As the wire has it. JSON has no line ends of its own, so nothing in ``data`` can forge a field."""
+    """Format a server-sent event. The JSON has no line breaks, so ``data`` cannot forge a field."""
     head = f"id: {number}\n" if number else ""
     return f"{head}event: {kind}\ndata: {json.dumps(data, separators=(',', ':'))}\n\n"

@@ -1,9 +1,11 @@
-"""Which worker has done which task, and which one holds it now.
+"""This module tracks which worker has finished each task, and which worker holds each unfinished task.
 
-A task's ``done`` record names the worker that did it, and the job's runner reads it anyway: no extra request.
-A task's lock names its holder. Most tasks are over before a lock could be shown, so the locks are read only
-when a job stands still for a moment, and then watched: what a job waits for is the tasks of a worker that
-has died, or is slow.
+A task's ``done`` record names the worker that finished it. The job's runner reads these records anyway, so
+they cost no extra request.
+
+A task's lock names its holder. Most tasks finish before a lock could be displayed, so the locks are read,
+and then watched, only when a job stalls briefly. A stalled job is waiting for the tasks of a dead or slow
+worker.
 """
 
 import logging
@@ -21,26 +23,37 @@ from app.zookeeper import client as zk, paths
 log = logging.getLogger(__name__)
 
 _QUIET_S = 0.25
-_MOST_LOCKS = 500  # locks at one look; and a look at many is not taken again soon
+_MOST_LOCKS = 500  # locks per read; the more are read, the longer the pause before the next read
 _LOCKS_PER_S = 100
-# So many times as long as a look has taken, none is taken: on a busy machine the job needs the session.
+# After reading the locks, pause for this multiple of the time that the read took. On a busy machine the job
+# itself needs the ZooKeeper session.
 _REST = 9
 _JOBS_KEPT = 4
 
 
 @dataclass
 class _Phase:
+    """The tasks of one phase of a job.
+
+    Attributes:
+        did: The worker that finished each task, by task index.
+        held: The worker that holds each locked task.
+        news: The tasks that have finished since the last event.
+        source: The runner's own list of finished tasks.
+        taken: How many entries of ``source`` have been copied to ``did``.
+    """
+
     job_id: str
     name: str
     total: int = 0
     did: dict[int, str] = field(default_factory=dict)
     held: dict[int, str] = field(default_factory=dict)
     news: list[int] = field(default_factory=list)
-    source: list[tuple[int, str]] = field(default_factory=list)  # the runner's own list, and ...
-    taken: int = 0  # ... how many of it are in ``did``
+    source: list[tuple[int, str]] = field(default_factory=list)
+    taken: int = 0
 
     def take(self) -> bool:
-        """Take in what the runner has noted since; says whether there was anything."""
+        """Copy the runner's new entries, and return whether there were any."""
         fresh = self.source[self.taken :]
         for index, pod in fresh:
             self.did[index] = pod
@@ -50,12 +63,12 @@ class _Phase:
         return bool(fresh)
 
     def view(self, tasks: Iterable[int]) -> dict[str, Any]:
-        """Who did these ``tasks``, and who holds which."""
+        """Return the workers that finished ``tasks``, and the holders of all locked tasks."""
         did, held = _by_pod({index: self.did[index] for index in tasks}), _by_pod(self.held)
         return {"job": self.job_id, "phase": self.name, "total": self.total, "did": did, "held": held}
 
     def next_view(self) -> dict[str, Any]:
-        """Of what was done since the last one."""
+        """Return the view of the tasks that have finished since the previous call."""
         news, self.news = self.news, []
         return self.view(news)
 
@@ -70,7 +83,7 @@ class _Job:
 
 
 class TaskGrid:
-    """The tasks of the last jobs."""
+    """Tracks the tasks of the latest jobs, and sends changes to the pages as ``tasks`` events."""
 
     def __init__(self, stream: Stream, client: Any) -> None:
         self._stream = stream
@@ -78,29 +91,29 @@ class TaskGrid:
         self._jobs: dict[str, _Job] = {}
 
     def take(self, progress: Progress) -> None:
-        """A job has made progress. Never blocks."""
+        """Update the grid with a job's progress. This never blocks."""
         if progress.finished:
             job = self._jobs.setdefault(progress.id, _Job())
-            # All of them: a new master passes those that were done before it within a moment.
+            # Handle every phase, because a new master skips quickly through those that are already done.
             for name, finished in progress.finished.items():
                 phase = job.phases.setdefault(name, _Phase(progress.id, name))
-                if finished is not phase.source:  # begun anew, perhaps by another attempt
+                if finished is not phase.source:  # the phase has started again, perhaps in another attempt
                     phase.source, phase.taken = finished, 0
                     self._tell(phase)
-                phase.total = progress.total or len(finished)  # each phase has as many tasks
+                phase.total = progress.total or len(finished)  # all phases have the same number of tasks
             job.changed_at = time.monotonic()
             if progress.result is None:
                 self._look_when_quiet(progress.id, _QUIET_S)
-            for old in [one for one, job in self._jobs.items() if not job.running][:-_JOBS_KEPT]:
+            for old in [job_id for job_id, job in self._jobs.items() if not job.running][:-_JOBS_KEPT]:
                 del self._jobs[old]
         if (known := self._jobs.get(progress.id)) is not None:
             known.running = progress.result is None
-            for phase in known.phases.values():  # the last tasks of one may come with the next one's
+            for phase in known.phases.values():  # a phase's last tasks may be reported with the next phase
                 if phase.take():
                     self._tell(phase)
 
     def view(self) -> list[dict[str, Any]]:
-        """All of it, for a page that has just come."""
+        """Return all phases of the tracked jobs, for a page that has just connected."""
         return [phase.view(phase.did) for job in self._jobs.values() for phase in job.phases.values()]
 
     def _tell(self, phase: _Phase) -> None:
@@ -123,11 +136,11 @@ class TaskGrid:
         if (early_s := max(job.changed_at + _QUIET_S, job.rests_until) - now) > _QUIET_S / 10:
             self._look_when_quiet(job_id, early_s)
             return
-        job.rests_until = now + zk.STEP_S  # meanwhile, too
+        job.rests_until = now + zk.STEP_S  # prevents a second read while this one runs
         try:
             self._look(phase, left[:_MOST_LOCKS])
         except zk.NO_REPLY as error:
-            log.info("the locks of %s: %r", job_id, error)  # the next progress makes us look again
+            log.info("the locks of %s: %r", job_id, error)  # the next progress report retries
         job.rests_until = now + (1 + _REST) * (time.monotonic() - now)
 
     def _look(self, phase: _Phase, left: list[int]) -> None:
@@ -137,9 +150,9 @@ class TaskGrid:
             self._client, wanted, zk.Deadline(zk.STEP_S), lambda event: self._look_when_quiet(job_id, again_s)
         )
         held = {
-            index: one[0].decode(errors="replace")[:100]
-            for index, one in zip(left, found, strict=True)
-            if one is not None and index not in phase.did
+            index: lock[0].decode(errors="replace")[:100]
+            for index, lock in zip(left, found, strict=True)
+            if lock is not None and index not in phase.did
         }
         if held != phase.held:
             phase.held = held
@@ -154,7 +167,7 @@ def _by_pod(tasks: Mapping[int, str]) -> dict[str, str]:
 
 
 def ranges(indices: Iterable[int]) -> str:
-    """ "0-3,7": what a worker has done is mostly a row of neighbours."""
+    """Format task indices as ranges, such as ``0-3,7``. A worker's tasks are mostly consecutive."""
     parts: list[list[int]] = []
     for index in sorted(set(indices)):
         if parts and parts[-1][1] == index - 1:

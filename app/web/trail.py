@@ -1,8 +1,9 @@
-"""The ACK trail of the last uploads: what happened when, until each is on two disks.
+"""This module records the ACK trail of the last uploads: the timed steps until each is on two disks.
 
-Two clocks, each named on the page: the primary measures its own steps (monotonic, from when its own copy was
-on disk), and ZooKeeper's leader has stamped the record, the ACK and the outcome when it made them. Only the
-backup knows when its copy was on its disk; its ACK is created after that.
+The web UI shows the times of two clocks and labels each. The primary measures its own steps with a
+monotonic clock, starting when its own copy is on disk. ZooKeeper's leader timestamps the creation of the
+job record, the ACK and the outcome. Only the backup knows when its copy reached its disk. It creates the
+ACK after that.
 """
 
 import logging
@@ -20,9 +21,9 @@ from app.zookeeper import client as zk, paths
 log = logging.getLogger(__name__)
 
 _KEPT = 5
-_CLOCK_S = 30.0  # nobody waits for the store's clock
+_CLOCK_S = 30.0  # can be long, because nothing waits for ZooKeeper's timestamps
 _FIRST = "primary has it on disk"
-_STEPS = {  # the primary's, as it names them
+_STEPS = {  # the primary's name for a step -> its name in the trail
     _FIRST: "copied",
     "published": "published",
     "ACK received": "acknowledged",
@@ -34,17 +35,24 @@ _STEPS = {  # the primary's, as it names them
 
 
 class Trail:
-    """The last uploads; ``chronicle`` keeps the last one for the next master, too."""
+    """Collects the step timings of the last uploads and sends them to the pages.
+
+    Args:
+        stream: Receives the ``trail`` events.
+        epoch: Returns the current epoch, which names the primary and the backup.
+        client: The ZooKeeper client, used to read znode timestamps.
+        chronicle: Saves the last upload's trail for the next master.
+    """
 
     def __init__(self, stream: Stream, epoch: Callable[[], Epoch], client: Any, chronicle: Chronicle) -> None:
         self._chronicle = chronicle
         self._stream = stream
         self._epoch = epoch
         self._client = client
-        self._uploads: dict[str, tuple[float, dict[str, Any]]] = {}  # when each began, and its view
+        self._uploads: dict[str, tuple[float, dict[str, Any]]] = {}  # job id -> (start time, view)
 
     def take(self, step: str, job_id: str) -> None:
-        """A step of the primary's. Never blocks."""
+        """Record that the primary has reached ``step`` for this job. This never blocks."""
         name, now = _STEPS.get(step), time.monotonic()
         if name is None:
             return
@@ -54,7 +62,7 @@ class Trail:
             for old in list(self._uploads)[:-_KEPT]:
                 del self._uploads[old]
         if job_id not in self._uploads:
-            return  # what a former primary had begun
+            return  # a previous primary began this transaction
         epoch, (began, upload) = self._epoch(), self._uploads[job_id]
         upload |= {"primary": epoch.primary, "backup": epoch.backup, "epoch": epoch.number}
         upload["ms"][name] = round((now - began) * 1000, 1)
@@ -66,7 +74,7 @@ class Trail:
             eventlet.spawn(self._read_clock, upload)
 
     def view(self) -> dict[str, Any] | None:
-        """The last upload's, for a page that has just come."""
+        """Return the trail of the last upload, for a page that has just connected."""
         last: dict[str, Any] | None = self._chronicle.kept.get("trail")
         return last
 
@@ -76,13 +84,13 @@ class Trail:
         self._stream.tell("trail", "trail", lambda: upload)
 
     def _read_clock(self, upload: dict[str, Any]) -> None:
-        """When the store created the three znodes: milliseconds after the first of them."""
+        """Add the creation times of the ACK and the outcome, in milliseconds after the job record."""
         client, deadline, job_id = self._client, zk.Deadline(_CLOCK_S), upload["job"]
         named = {"acknowledged": paths.backup_ack(job_id), "decided": paths.outcome(job_id)}
         try:
-            asked = {name: client.exists_async(path) for name, path in named.items()}
+            pending = {name: client.exists_async(path) for name, path in named.items()}
             record = zk.wait(client.exists_async(paths.job(job_id)), deadline)
-            stats = {name: zk.wait(result, deadline) for name, result in asked.items()}
+            stats = {name: zk.wait(result, deadline) for name, result in pending.items()}
         except zk.NO_REPLY as error:
             log.info("the trail of %s stays without the store's clock: %r", job_id, error)
             return
