@@ -1,1 +1,4 @@
-"""What a class does from the page: it breaks the workers. Imported only with ``CLASSROOM=1``."""
+"""This package adds the classroom features to the web UI: fault injection, a guided lesson and voting.
+
+It is imported only if ``CLASSROOM=1`` is set.
+"""

@@ -1,8 +1,10 @@
-"""A class votes on the lesson's question: all choose, talk with a neighbour, and choose again.
+"""This module lets a class vote on the lesson's question, discuss it with a neighbour, and vote again.
 
-(Mazur, Peer Instruction, 1997; Crouch & Mazur, Am. J. Phys. 69, 2001.) A voter is a random number of a
-browser's, and has one vote, which may change until the answers are shown, or the experiment begins. A vote is
-on the shared volume before it is answered, so the next master has it; it is forgotten with its round.
+The method is peer instruction (Mazur, Peer Instruction, 1997; Crouch & Mazur, Am. J. Phys. 69, 2001).
+
+A voter is identified by a random number that the browser generates. Each voter has one vote, and can
+change it until the counts are shown or the experiment begins. A vote is written to the shared volume
+before it is acknowledged, so the next master has it. Votes are discarded when their round is replaced.
 """
 
 import re
@@ -54,10 +56,12 @@ class Ballot:
 
     @property
     def id(self) -> str:
+        """The id of the round, in the form ``<step>.<round>``."""
         return f"{self.step}.{self.round}"
 
     @property
     def counts(self) -> list[int]:
+        """The number of votes for each answer."""
         chosen = list(self.votes.values())
         return [chosen.count(number) for number in range(len(LESSON[self.step]["answers"]))]
 
@@ -94,11 +98,17 @@ _STORED = TypeAdapter(Ballot)
 
 
 class Ballots:
-    """The round of the lesson's present step, for the page that runs it and for all phones."""
+    """Runs the voting on the lesson's current step, for the instructor's page and the students' phones.
+
+    Args:
+        chronicle: Saves the ballot for the next master.
+        lesson: Returns the lesson's position, as ``Lesson.view`` does.
+        tell: Called when ``view`` may have changed.
+    """
 
     def __init__(self, chronicle: Chronicle, lesson: Callable[[], Mapping[str, Any]], tell: Notify) -> None:
-        self._chronicle = chronicle  # keeps it for the next master
-        self._lesson = lesson  # its view: ``held`` or not, its ``step``, how many ``clicks`` of that are done
+        self._chronicle = chronicle
+        self._lesson = lesson
         self._tell = tell
         self._phones = Stream()
         try:
@@ -109,27 +119,27 @@ class Ballots:
 
     @property
     def view(self) -> dict[str, Any]:
-        """For pages. The counts are secret until they are shown or the experiment begins."""
-        now = self._ballot
-        counts = now.counts if now.shown or self._lesson()["clicks"] else None
-        return {"round": now.round, "chosen": len(now.votes), "counts": counts, "first": now.first}
+        """The round as pages see it. The counts are hidden until they are shown or the experiment begins."""
+        ballot = self._ballot
+        counts = ballot.counts if ballot.shown or self._lesson()["clicks"] else None
+        return {"round": ballot.round, "chosen": len(ballot.votes), "counts": counts, "first": ballot.first}
 
     @property
     def asked(self) -> dict[str, Any]:
-        """For phones: the question, its answers, and the right one once the lesson has explained it."""
-        lesson, now = self._lesson(), self._ballot
+        """The question as phones see it. The correct answer is included once the lesson has explained it."""
+        lesson, ballot = self._lesson(), self._ballot
         if not lesson["held"]:
             return {"id": "", "ask": "", "answers": [], "open": False, "token": "", "right": None}
-        scene = LESSON[now.step]
-        answers = [answer for answer, *_ in scene["answers"]]
-        right = next(number for number, answer in enumerate(scene["answers"]) if len(answer) == 1)
+        question = LESSON[ballot.step]
+        answers = [answer for answer, *_ in question["answers"]]
+        right = next(number for number, answer in enumerate(question["answers"]) if len(answer) == 1)
         return {
-            "id": now.id,
-            "ask": scene["ask"],
+            "id": ballot.id,
+            "ask": question["ask"],
             "answers": answers,
             "open": self._is_open,
-            "token": now.token,
-            "right": right if lesson["clicks"] > len(scene["do"]) else None,
+            "token": ballot.token,
+            "right": right if lesson["clicks"] > len(question["do"]) else None,
         }
 
     @property
@@ -138,11 +148,11 @@ class Ballots:
         return bool(lesson["held"]) and not lesson["clicks"] and not self._ballot.shown
 
     def follow(self, still: Callable[[], bool]) -> Iterator[str]:
-        """A phone's stream, until the master changes."""
+        """Return the event stream for one phone. It ends when ``still`` returns false, as on a new master."""
         return self._phones.follow(frozenset({PAGE}), "", still, lambda: self.asked, lambda: ())
 
     def lesson_moved(self) -> None:
-        """Another step has another question; the votes on the last one are forgotten."""
+        """Update pages and phones after the lesson has moved. A new step discards the previous votes."""
         if self._ballot.step != (step := self._lesson()["step"]):
             self._change(Ballot(step, token=_new_token()))
         else:
@@ -179,14 +189,18 @@ class Ballots:
         return {"id": ballot, "answer": updated.votes[voter]}
 
     def go_on(self, what: object) -> None:
-        """``show`` the answers, or let all choose ``again``. Raises BadRequest."""
+        """Reveal the counts if ``what`` is ``"show"``, or start the next round if it is ``"again"``.
+
+        Raises:
+            BadRequest: ``what`` has any other value.
+        """
         if what not in ("show", "again"):
             raise BadRequest('say what: "show", or "again"')
         self._change(replace(self._ballot, shown=True) if what == "show" else self._ballot.again())
         self._phones.tell("snapshot", None, lambda: self.asked)
 
-    def _change(self, fresh: Ballot) -> None:
-        self._ballot = fresh
-        self._chronicle.kept[_NAME] = asdict(fresh)
+    def _change(self, ballot: Ballot) -> None:
+        self._ballot = ballot
+        self._chronicle.kept[_NAME] = asdict(ballot)
         self._chronicle.save()
         self._tell()

@@ -1,4 +1,4 @@
-"""The five replicas, as this worker reaches them, and as a page shows them."""
+"""This module connects the quorum panel to the five replicas, and provides the web UI's view of them."""
 
 from collections.abc import Callable, Collection, Mapping
 from typing import Any
@@ -17,26 +17,33 @@ from app.zookeeper.reconcile import PacedWatcher
 from app.zookeeper.roots import children
 from app.zookeeper.surroundings import around
 
-# After its healing a link is connected within some tenths of a second, on a busy machine later.
+# A healed link reconnects within a few tenths of a second, or later on a busy machine.
 _SETTLE_S = 5.0
-# Each look reads seventeen znodes: a first change is seen at once, those that follow a little later.
+# Each refresh reads seventeen znodes. The first change is shown at once, and later changes after this pause.
 _PAUSE_S = 0.4
 
-# What each harmed pod has said of itself.
+# The fault that each affected pod has reported, by pod name.
 Harms = Mapping[str, Mapping[str, Any]]
 
 
 class ReplicaLinks:
-    """Five links, and a session through each. Raises a LessonError if ZooKeeper can't be reached.
+    """One ZooKeeper session for each replica, each through a link that can be taken down or slowed.
 
-    A client elsewhere would reach a replica through its host. Here all replicas share one ensemble. So a pod
-    that is cut off, or has crashed, takes its replica's link with it at once; its own session runs out later.
+    In a real deployment a client would reach a replica through its host. Here all replicas are in one
+    ensemble, so a fault of the host is copied to the replica's link. When a pod is partitioned or crashes,
+    its replica becomes unreachable at once, although the pod's own session expires only later.
+
+    Attributes:
+        clients: The ZooKeeper clients. The client of replica ``i`` is at index ``i - 1``.
+
+    Raises:
+        LessonError: ZooKeeper cannot be reached.
     """
 
     def __init__(self, zk_hosts: str, session_timeout_s: float) -> None:
         self._links = [around().link(zk_hosts) for _ in range(N)]
         self._faults: list[object] = [None] * N
-        self.clients: list[Any] = []  # for replica i at place i - 1
+        self.clients: list[Any] = []
         try:
             for link in self._links:
                 self.clients.append(zk.connect(link.hosts, session_timeout_s=session_timeout_s))
@@ -45,7 +52,13 @@ class ReplicaLinks:
             raise
 
     def harm(self, hosts: Mapping[int, str], harms: Harms, apart: Collection[int] = ()) -> None:
-        """Do to each link what is done to the replica's host; those ``apart`` are down in any case."""
+        """Apply the fault of each replica's host to the replica's link.
+
+        Args:
+            hosts: The pod that hosts each replica, by replica index.
+            harms: The active faults, by pod.
+            apart: Replicas whose links are taken down regardless of their hosts.
+        """
         for index, link in enumerate(self._links, 1):
             fault = CUT if index in apart else harms.get(hosts.get(index, ""), {}).get("fault")
             if fault == self._faults[index - 1]:
@@ -58,13 +71,14 @@ class ReplicaLinks:
                 link.slow(SLOW_S)
 
     def settle(self) -> None:
-        """Wait until those that are whole again are connected, for a moment at most."""
+        """Wait a few seconds at most until every client whose link is up is connected."""
         deadline = zk.Deadline(_SETTLE_S)
         for fault, client in zip(self._faults, self.clients, strict=True):
             if fault not in (CUT, CRASH):
                 zk.wait_connected(client, deadline)
 
     def close(self) -> None:
+        """Close the sessions and their links."""
         for link in self._links:
             link.heal()
         for client in self.clients:
@@ -74,7 +88,17 @@ class ReplicaLinks:
 
 
 class ReplicaView(PacedWatcher):
-    """Both objects' replicas. ``hosts``: who hosts replica i; who did last, if nobody does at the moment."""
+    """Watches the replicas of both registers: that of the full protocol and that of the naive version.
+
+    Args:
+        client: The ZooKeeper client.
+        now: Returns the current round, which determines the objects to watch.
+        tell: Called when the view changes.
+
+    Attributes:
+        hosts: The pod that hosts each replica, by index. For a replica without a host, it is the last host.
+        view: The current hosts and the contents of the replicas, as JSON data.
+    """
 
     def __init__(self, client: Any, now: Callable[[], Round], tell: Notify) -> None:
         super().__init__(client, "the classroom's replicas", tell, _PAUSE_S)
@@ -83,22 +107,22 @@ class ReplicaView(PacedWatcher):
         self.view: dict[str, Any] = {"hosts": [None] * N, "full": [None] * N, "notes": [None] * N}
 
     def hosted(self, index: int) -> bool:
-        """Whether this replica has a host now."""
+        """Return whether replica ``index`` currently has a host."""
         return self.view["hosts"][index - 1] is not None
 
     def _look(self, changed: set[str]) -> None:
         del changed
-        now, deadline, watch = self._now(), zk.Deadline(zk.STEP_S), self.changed
+        current_round, deadline, watch = self._now(), zk.Deadline(zk.STEP_S), self.changed
         children(self._client, paths.OBJECTS, deadline, watch)
         hosts = [host.name if host else None for host in observed.hosts(self._client, N, deadline, watch)]
         full, notes = (
-            observed.znodes(self._client, now.object_of(protocol), N, deadline, watch)
+            observed.znodes(self._client, current_round.object_of(protocol), N, deadline, watch)
             for protocol in PROTOCOLS
         )
         self.hosts |= {index: host for index, host in enumerate(hosts, 1) if host}
         view = {
             "hosts": hosts,
-            "full": [one and read(one[0]) for one in full],
-            "notes": [one and described(as_noted(one[1].version, one[0])) for one in notes],
+            "full": [znode and read(znode[0]) for znode in full],
+            "notes": [znode and described(as_noted(znode[1].version, znode[0])) for znode in notes],
         }
         self._show(view)

@@ -1,7 +1,8 @@
-"""A worker that has crashed: ``python -m app.classroom.crashed PAGE SECONDS AT`` is left in its place.
+"""This module is the placeholder process that replaces a worker during an injected crash.
 
-It has no session and no memory of the worker's. It waits for its time to be over, or to be healed, and then
-becomes a worker again, which finds the disk as it was.
+It runs as ``python -m app.classroom.crashed PAGE SECONDS AT``. It has no ZooKeeper session and none of the
+worker's memory. When the fault expires or is healed, the process becomes a worker again, and that worker
+finds its disk unchanged.
 """
 
 import os
@@ -24,18 +25,27 @@ def _refuse(order: PageOrder, at: int) -> None:
 
 
 def site(settings: Settings, local: WorkerSettings, page: str, seconds: str, at: str) -> Flask:
-    """All that a crashed worker answers; the words are those of the command line."""
-    again = partial(around().become, "app")
-    harm = Harm(settings.pod_name, _refuse, lambda: eventlet.spawn_after(LAST_WORD_S, again))
-    harm.begin(PageOrder(CRASH, page, float(seconds) if seconds else None), int(at))
+    """Return the application of a crashed worker, which serves only ``/faults/own``.
+
+    Args:
+        settings: The cluster's settings.
+        local: This worker's settings.
+        page: The id of the page that injected the crash.
+        seconds: The duration of the crash, or empty if it lasts until it is healed.
+        at: The time of the crash, in milliseconds since 1970.
+    """
+    restart = partial(around().become, "app")
+    fault = Harm(settings.pod_name, _refuse, lambda: eventlet.spawn_after(LAST_WORD_S, restart))
+    fault.begin(PageOrder(CRASH, page, float(seconds) if seconds else None), int(at))
     app = guarded(Flask(__name__, static_folder=None), settings, local)
-    app.add_url_rule("/faults/own", "own", harm.own_faults, methods=["GET"])
-    app.add_url_rule("/faults/own", "obey", harm.obey, methods=["POST"])
+    app.add_url_rule("/faults/own", "own", fault.own_faults, methods=["GET"])
+    app.add_url_rule("/faults/own", "obey", fault.obey, methods=["POST"])
     app.register_error_handler(404, lambda why: error(503, f"{settings.pod_name} has crashed"))
     return app
 
 
 def main(*words: str) -> None:
+    """Serve the placeholder on the worker's port. ``words`` are the arguments PAGE, SECONDS and AT."""
     settings = Settings.from_environment(os.environ)
     local = WorkerSettings.from_environment(os.environ)
     serve(listen(local.bind, local.port), site(settings, local, *words), Limits())

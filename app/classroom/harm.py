@@ -1,4 +1,7 @@
-"""What is done to one worker now, and its routes for it. HTTP reaches it also while its link is cut."""
+"""This module injects faults into one worker, and implements the worker's ``/faults/own`` routes.
+
+The routes stay reachable over HTTP while the worker's link to ZooKeeper is cut.
+"""
 
 import time
 from collections.abc import Callable
@@ -12,41 +15,53 @@ from app.web.answers import Answer, BadRequest, body_of
 from app.web.chronicle import now_ms
 from app.zookeeper.surroundings import around
 
-# The page says every 15 s that it is there; in a hidden tab browsers let it do so once a minute.
+# A page renews its faults every 15 s, but browsers let a hidden tab do so only once a minute.
 LEASE_S = 65.0
-# Each way: a call to ZooKeeper takes half a second, and a session of some seconds survives.
+# The delay in each direction. A ZooKeeper call then takes half a second, and a session with a timeout of a
+# few seconds survives.
 SLOW_S = 0.25
-# For the answer to leave before the process ends.
+# Time for the HTTP response to be sent before the process ends.
 LAST_WORD_S = 0.05
 
 
 class Harm:
-    """One fault at a time. It ends after its time, or a minute after its page has gone."""
+    """The active fault of one worker. A worker has at most one fault at a time.
+
+    A fault ends when it is healed, when its duration is over, or about a minute after the page that
+    injected it stops renewing it.
+
+    Args:
+        pod: The name of this worker.
+        do: Injects a fault in place of the previous one. It receives the command and its time in
+            milliseconds since 1970, and may raise BadRequest.
+        on_end: Called when the fault ends, for whatever reason.
+    """
 
     def __init__(self, pod: str, do: Callable[[PageOrder, int], None], on_end: Callable[[], None]) -> None:
         self._pod = pod
-        self._do = do  # what is ordered, at this time, in place of what was done before; or raise BadRequest
-        self._on_end = on_end  # called when it is over, by whatever cause
+        self._do = do
+        self._on_end = on_end
         self._order: PageOrder | None = None
         self._until = self._leased_until = 0.0
-        self._at = 0  # when it was done, in ms since 1970
+        self._at = 0  # when the fault began, in ms since 1970
         self._timer: Any = eventlet.spawn_after(0, bool)
 
     def begin(self, order: PageOrder, at: int) -> None:
+        """Record that the fault ``order`` began at ``at`` (milliseconds since 1970), and schedule its end."""
         self._order, self._at = order, at
         self._until = time.monotonic() + (order.seconds or float("inf"))
         self._keep(order.page)
 
     def _keep(self, page: str) -> None:
-        """This page is still there."""
+        """Renew the fault's lease if ``page`` injected the fault."""
         if self._order is not None and self._order.page == page:
             self._leased_until = time.monotonic() + LEASE_S
             self._timer.cancel()
             self._timer = eventlet.spawn_after(self._left_s, self._end)
 
     def _end(self) -> None:
-        """Whole again, if it was harmed."""
-        self._timer.cancel()  # nothing, if it is what calls us
+        """End the active fault, if there is one."""
+        self._timer.cancel()  # has no effect if the timer is the caller
         if self._order is not None:
             self._order = None
             self._on_end()
@@ -58,16 +73,21 @@ class Harm:
     # -- /faults/own --
 
     def own_faults(self) -> Answer:
-        """``left_s``: until it heals by itself, if its page says nothing more."""
+        """Respond with the active fault. ``left_s`` is the time until it ends unless its page renews it."""
         if (order := self._order) is None:
             return jsonify({"pod": self._pod, "fault": None})
-        told = {"fault": order.what, "page": order.page, "timed": order.seconds is not None}
-        return jsonify({"pod": self._pod, **told, "left_s": self._left_s, "at": self._at})
+        fault = {"fault": order.what, "page": order.page, "timed": order.seconds is not None}
+        return jsonify({"pod": self._pod, **fault, "left_s": self._left_s, "at": self._at})
 
     def obey(self) -> Answer:
+        """Carry out the fault command in the request body, and respond with the new state.
+
+        Raises:
+            BadRequest: The command is invalid, is addressed to another pod, or is rejected by ``do``.
+        """
         body = body_of()
         if body.get("pod") != self._pod:
-            raise BadRequest(f"this is {self._pod}", 409)  # an address may have passed to another
+            raise BadRequest(f"this is {self._pod}", 409)  # the address may have been reassigned
         order, at = PageOrder.of(body), now_ms()
         if order.what == KEEP:
             self._keep(order.page)
@@ -80,7 +100,11 @@ class Harm:
 
 
 class Faults(Harm):
-    """What can be done to a living worker. ``hosts``: ZooKeeper's, as it must use them: through a link."""
+    """Injects a partition, a slow link or a crash into a running worker.
+
+    Attributes:
+        hosts: The ZooKeeper address that the worker must use. It goes through the link that faults act on.
+    """
 
     def __init__(self, pod: str, zk_hosts: str) -> None:
         self._link = around().link(zk_hosts)
@@ -98,9 +122,13 @@ class Faults(Harm):
 
 
 def crash(order: PageOrder, at: int) -> None:
-    """End this process as SIGKILL would, and leave one that has nothing of it in its place.
+    """End this worker as SIGKILL would, and replace it with a placeholder that has none of its state.
 
-    No supervisor would wait as long as the class wants: Kubernetes starts a container again at once, and
-    after several crashes only minutes later.
+    A supervisor would not keep the worker down for as long as the class wants. Kubernetes restarts a
+    container at once, or only after minutes if it has crashed several times.
+
+    Args:
+        order: The crash command.
+        at: The time of the crash, in milliseconds since 1970.
     """
     around().become("app.classroom.crashed", order.page, str(order.seconds or ""), str(at))

@@ -1,7 +1,8 @@
-"""The history of one round: recorded, judged as it grows, and kept for the next master.
+"""This module records the history of a round, checks it as it grows, and saves it for the next master.
 
-It stands on the shared volume, a line for each operation. A write has a line before it is sent, too, as
-unknown: if this master dies then, the next one knows that it may have happened.
+The history is a file on the shared volume with one line for each operation. A write also gets a line
+before it is sent, with the outcome ``unknown``. If the master dies during the write, the next master knows
+that the write may have happened.
 """
 
 import logging
@@ -27,11 +28,12 @@ from app.web.answers import BadRequest
 log = logging.getLogger(__name__)
 
 PROTOCOLS = ("full", "notes")
-MOST_OPERATIONS = 300  # of each protocol: judged in a few milliseconds
+MOST_OPERATIONS = 300  # per protocol; this many are checked in a few milliseconds
 MOST_FAULTS = 500
-# Lines of the file, until it is written anew without those that no longer count.
+# After this many lines the file is rewritten without the discarded entries.
 _MOST_LINES = 10_000
-# Masters of one machine share its monotonic clock. Another machine's began at another time.
+# Masters on one machine share its monotonic clock, but another machine's clock has another origin. A loaded
+# history is taken to use our clock if its last operation began within this time.
 _ONE_CLOCK_NS = 3600 * 10**9
 _MOST_DIGITS = 10
 _HEALED = ("heal", "restart")
@@ -42,41 +44,58 @@ _FILE = re.compile(r"round-(?P<number>[0-9]{1,9})-w(?P<w>[1-5])-r(?P<r>[1-5])\.j
 
 @dataclass(frozen=True, slots=True)
 class Round:
-    """W and R stay as they are, and one history is judged. Another setting begins another round."""
+    """A period with fixed W and R, whose operations form one history. A new setting begins a new round.
 
-    number: int = 1  # in the names of its objects, so that no write of an earlier round reaches them
+    Attributes:
+        number: The round's number. It is part of the names of the round's objects, so that a late write
+            from an earlier round cannot reach them.
+        w: The size of a write quorum.
+        r: The size of a read quorum.
+    """
+
+    number: int = 1
     w: int = 3
     r: int = 3
 
     @property
     def quorum(self) -> Quorum:
-        """R + W <= N is allowed here: what it costs is seen in the verdict."""
+        """The round's quorum sizes. R + W <= N is allowed, so that the verdict can show the consequences."""
         return Quorum(N, self.w, self.r, weak=True)
 
     @property
     def file(self) -> str:
+        """The name of the round's history file."""
         return f"round-{self.number}-w{self.w}-r{self.r}.jsonl"
 
     def object_of(self, protocol: str) -> str:
+        """Return the id of the quorum object that ``protocol`` uses in this round."""
         return f"{OBJECTS}{self.number}_{protocol}"
 
     def next(self, told: Mapping[str, Any]) -> "Round":
-        """The one that a page asks for. Raises BadRequest."""
+        """Return the next round, with the ``w`` and ``r`` of the request body ``told``.
+
+        Raises:
+            BadRequest: ``w`` or ``r`` is not an integer from 1 to N.
+        """
         w, r = told.get("w"), told.get("r")
-        if not all(type(one) is int and 1 <= one <= N for one in (w, r)):
+        if not all(type(size) is int and 1 <= size <= N for size in (w, r)):
             raise BadRequest(f'w and r are numbers from 1 to {N}: {{"w": 3, "r": 3}}')
         return Round(self.number + 1, int(w or 0), int(r or 0))
 
     @classmethod
     def latest(cls, folder: Path) -> "Round":
-        """The one that a former master has left, or the first."""
-        found = [fits for file in folder.glob("round-*") if (fits := _FILE.fullmatch(file.name))]
-        rounds = [cls(int(fits["number"]), int(fits["w"]), int(fits["r"])) for fits in found]
-        return max(rounds, key=lambda one: one.number, default=cls())
+        """Return the latest round that has a history file in ``folder``, or else the first round."""
+        found = [match for file in folder.glob("round-*") if (match := _FILE.fullmatch(file.name))]
+        rounds = [cls(int(match["number"]), int(match["w"]), int(match["r"])) for match in found]
+        return max(rounds, key=lambda candidate: candidate.number, default=cls())
 
 
 class Ledger:
-    """One round's; read, if a former master has left it."""
+    """The history of one round, for both protocols.
+
+    Args:
+        path: The history file. If an earlier master has left it, it is loaded and continued.
+    """
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -87,7 +106,7 @@ class Ledger:
         self._forgotten = dict.fromkeys(PROTOCOLS, 0)
         if path.exists():
             self._read_back()
-        last_ns = max([one.invoked_ns for one in self._operations.values()], default=0)
+        last_ns = max([operation.invoked_ns for operation in self._operations.values()], default=0)
         since_ns = time.monotonic_ns() - last_ns
         self._shift_ns = 0 if not last_ns or 0 < since_ns < _ONE_CLOCK_NS else 10**9 - since_ns
 
@@ -95,7 +114,7 @@ class Ledger:
         for line in self._path.read_text(encoding="utf-8", errors="replace").splitlines():
             try:
                 entry = from_json(line)
-            except HistoryError as error:  # the last line of a master that has died in the middle of it
+            except HistoryError as error:  # a master died while it was writing this line
                 log.info("%s: %s", self._path.name, error)
                 continue
             if isinstance(entry, FaultEvent):
@@ -105,8 +124,8 @@ class Ledger:
 
     @property
     def last_number(self) -> int:
-        """The greatest that ends a value which was written."""
-        ends = [str(one.value).rpartition("-")[2] for one in self._operations.values()]
+        """The highest numeric suffix of any value in the history, or 0."""
+        ends = [str(operation.value).rpartition("-")[2] for operation in self._operations.values()]
         return max((int(end) for end in ends if end.isdecimal() and len(end) < _MOST_DIGITS), default=0)
 
     # -- recording --
@@ -120,9 +139,20 @@ class Ledger:
         do: Callable[[], Versioned],
         answered_by: Callable[[], Iterable[str]] = tuple,
     ) -> Versioned:
-        """Do it and write down how it ended, and who had answered by then. Raises as ``do`` does.
+        """Run an operation, and record its outcome and the replicas that had responded by then.
 
-        After a conviction nothing is added.
+        Nothing more is recorded for a protocol after a violation has been found in its history.
+
+        Args:
+            process: The client's name in the history.
+            op: ``"read"`` or ``"write"``.
+            protocol: One of ``PROTOCOLS``. It is the operation's key in the history.
+            value: The value of a write.
+            do: Performs the operation. Its exceptions propagate.
+            answered_by: Returns the hosts of the replicas that have responded.
+
+        Returns:
+            The result of ``do``.
         """
         if protocol in self._convicted:
             return do()
@@ -132,23 +162,25 @@ class Ledger:
         pending = recorder.invoke(process, op, protocol, value if op == "write" else None)
         try:
             with otherwise_recorded(pending):
-                held = do()
-            pending.ok(held.value.decode(errors="replace") or None)
+                result = do()
+            pending.ok(result.value.decode(errors="replace") or None)
         finally:
             for operation in recorder.history().operations:
                 self._keep(replace(operation, answered_by=tuple(answered_by())))
-        return held
+        return result
 
     def harmed(self, now: Mapping[str, str], silent: Collection[str] = ()) -> None:
-        """What is done to whom now: written down if it is news, after a former master's faults, too.
+        """Record the faults that have begun or ended since the last record, including an earlier master's.
 
-        ``silent``: those whose faults may last.
+        Args:
+            now: The active fault of each affected pod or link.
+            silent: Pods whose state is unknown. Their faults are not recorded as ended.
         """
-        last = {str(one.value): "" if one.op in _HEALED else one.op for one in self._faults}
-        for whom in sorted({*last, *now}):
-            before, after = last.get(whom, ""), now.get(whom, "")
-            if before != after and (after or whom not in silent):
-                fault = FaultEvent(after or HEALED_BY[Harm(before)], whom, self._now_ns())
+        last = {str(event.value): "" if event.op in _HEALED else event.op for event in self._faults}
+        for target in sorted({*last, *now}):
+            before, after = last.get(target, ""), now.get(target, "")
+            if before != after and (after or target not in silent):
+                fault = FaultEvent(after or HEALED_BY[Harm(before)], target, self._now_ns())
                 self._faults = [*self._faults, fault][-MOST_FAULTS:]
                 self._write(fault)
 
@@ -162,8 +194,8 @@ class Ledger:
         self._lines += 1
 
     def ago_ms(self, verdict: Verdict) -> int:
-        """How long ago the last operation of its witness ended."""
-        ended = max(one.ended_ns or one.invoked_ns for one in verdict.witness)
+        """Return the milliseconds since the last operation of the verdict's witness ended."""
+        ended = max(operation.ended_ns or operation.invoked_ns for operation in verdict.witness)
         return int(self._now_ns() - ended) // 10**6
 
     def _now_ns(self) -> int:
@@ -172,10 +204,11 @@ class Ledger:
     # -- judging --
 
     def history(self, protocol: str) -> History:
+        """Return the operations of one protocol, together with all faults."""
         return History.of([*self._of(protocol), *self._faults])
 
     def judge(self) -> dict[str, Verdict]:
-        """Of each protocol, as of now. What no longer counts is forgotten."""
+        """Check both histories, discard operations that are too old to matter, and return the verdicts."""
         for protocol in PROTOCOLS:
             if protocol not in self._convicted:
                 verdict = check_register(self._of(protocol))
@@ -213,7 +246,7 @@ class Ledger:
 
 
 def _name(operation: Operation) -> object:
-    """By which a write is found again when it has ended: its value is written once."""
+    """Return the key of an operation. A write is keyed by its unique value, so its entry can be updated."""
     if operation.op == "write":
         return operation.key, operation.value
     return operation.key, operation.process, operation.invoked_ns

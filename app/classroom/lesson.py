@@ -1,6 +1,6 @@
-"""The lesson as all pages have it: which one runs it, and where it is. The others look on.
+"""This module tracks which page runs the lesson and which step it has reached. Other pages follow along.
 
-It stands in what a master's pages know, so the next master has it, too.
+The position is saved with the event log, so the next master has it too.
 """
 
 from collections.abc import Mapping
@@ -25,7 +25,7 @@ _NOBODY = {"page": "", "held": False, "step": 0, "clicks": 0}
 
 
 def _fits_this_lesson(stored: object) -> bool:
-    """Whether a stored position exists in this lesson. An earlier run may have had more steps."""
+    """Return whether a stored position exists in this lesson. An earlier run may have had more steps."""
     if not isinstance(stored, dict) or any(
         type(stored.get(key)) is not type(_NOBODY[key]) for key in _NOBODY
     ):
@@ -35,28 +35,43 @@ def _fits_this_lesson(stored: object) -> bool:
 
 
 class Lesson:
-    """One for the whole class; ``chronicle`` keeps it for the next master."""
+    """The position in the lesson, which the whole class shares.
+
+    Args:
+        chronicle: Saves the position for the next master.
+        tell: Called when the position changes.
+    """
 
     def __init__(self, chronicle: Chronicle, tell: Notify) -> None:
         self._chronicle = chronicle
         self._tell = tell
         if not _fits_this_lesson(self.view):
             chronicle.kept[_NAME] = dict(_NOBODY)
-        self._keep()  # who ran it under a former master is about to say so
+        self._keep()  # gives the page that ran the lesson under the previous master time to renew
 
     def close(self) -> None:
+        """Cancel the timer that would release the lesson."""
         self._timer.cancel()
 
     @property
     def view(self) -> dict[str, Any]:
-        """``page`` runs it if it is ``held``, else did last; ``clicks`` of this ``step`` are done."""
+        """The current position.
+
+        ``held`` says whether a page runs the lesson. ``page`` is that page, or the last one that ran it.
+        ``clicks`` counts the completed clicks of the current ``step``.
+        """
         view: dict[str, Any] = self._chronicle.kept.get(_NAME, _NOBODY)
         return view
 
     def move(self, told: Mapping[str, Any]) -> dict[str, Any]:
-        """A page runs it, and is there; with ``leave`` no longer.
+        """Set the position and renew the requesting page's lease on the lesson. Return the new position.
 
-        Raises BadRequest: another page does, and this one doesn't say that it will ``take`` it over.
+        Args:
+            told: The request body, with ``page``, ``step`` and ``clicks``. If ``leave`` is true, the page
+                releases the lesson. If ``take`` is true, it takes the lesson over from another page.
+
+        Raises:
+            BadRequest: The body is invalid, or another page runs the lesson and ``take`` is not true.
         """
         page, view = page_of(told), self.view
         if view["held"] and view["page"] != page and told.get("take") is not True:
@@ -65,12 +80,16 @@ class Lesson:
         clicks = number_in(told, "clicks", len(LESSON[step]["do"]) + 1)
         self._timer.cancel()
         self._keep()
-        fresh = {"page": page, "held": told.get("leave") is not True, "step": step, "clicks": clicks}
-        self._change(fresh)
-        return fresh
+        position = {"page": page, "held": told.get("leave") is not True, "step": step, "clicks": clicks}
+        self._change(position)
+        return position
 
     def play(self) -> str:
-        """What a demo says: that of the click which is due, ``play NAME OPTIONS``. Raises BadRequest."""
+        """Run the demo that the next click names, as ``play NAME OPTIONS``, and return its output.
+
+        Raises:
+            BadRequest: The next click runs no demo, the servers are simulated, or the demo timed out.
+        """
         view = self.view
         to_come = LESSON[view["step"]]["clicks"][view["clicks"] :]
         if not to_come or not to_come[0].startswith("play "):
@@ -84,11 +103,11 @@ class Lesson:
             raise BadRequest(f"the demo takes over {_LONGEST_S:g} s", 504)
 
     def _keep(self) -> None:
-        """Who says nothing more has gone, perhaps without a word: then the lesson is free."""
+        """Start the lease. If it expires, the page is assumed to have closed, and the lesson is released."""
         self._timer = eventlet.spawn_after(LEASE_S, lambda: self._change({**self.view, "held": False}))
 
-    def _change(self, fresh: dict[str, Any]) -> None:
-        if fresh != self.view:
-            self._chronicle.kept[_NAME] = fresh
+    def _change(self, position: dict[str, Any]) -> None:
+        if position != self.view:
+            self._chronicle.kept[_NAME] = position
             self._chronicle.save(at_once=True)
             self._tell()

@@ -1,4 +1,4 @@
-"""An order of the page: what is to be done to a worker, for how long, and by whom."""
+"""This module parses the fault commands that a page sends, and fields that other requests share."""
 
 import re
 from collections.abc import Mapping
@@ -18,15 +18,25 @@ _PAGE = re.compile(r"[0-9a-f]{8,32}")
 
 @dataclass(frozen=True, slots=True)
 class PageOrder:
-    """One order."""
+    """A command from a page to inject, renew or heal a worker's fault.
 
-    what: str  # one of ``ORDERS``; ``keep``: the page that did it is still there
-    page: str  # which gives it
-    seconds: float | None = None  # until it heals; None: until it is healed
+    Attributes:
+        what: One of ``ORDERS``. ``keep`` renews the lease of a fault that this page injected.
+        page: The id of the page that sends the command.
+        seconds: The duration of the fault, or None if it lasts until it is healed.
+    """
+
+    what: str
+    page: str
+    seconds: float | None = None
 
     @classmethod
     def of(cls, told: Mapping[str, Any]) -> "PageOrder":
-        """From a request's body. Raises BadRequest."""
+        """Parse a command from the request body ``told``.
+
+        Raises:
+            BadRequest: The fault, the duration or the page id is invalid.
+        """
         what, seconds = told.get("fault"), told.get("seconds")
         if what not in ORDERS:
             raise BadRequest(f"there is no such fault: choose one of {', '.join(ORDERS)}")
@@ -35,11 +45,16 @@ class PageOrder:
         return cls(what, page_of(told), seconds)
 
     def to_json(self) -> dict[str, Any]:
+        """Return the command as a request body that ``of`` accepts."""
         return {"fault": self.what, "page": self.page, "seconds": self.seconds}
 
 
 def page_of(told: Mapping[str, Any]) -> str:
-    """Which page asks. Raises BadRequest."""
+    """Return the id of the requesting page from the request body ``told``.
+
+    Raises:
+        BadRequest: The id is missing or invalid.
+    """
     page = told.get("page")
     if not isinstance(page, str) or not _PAGE.fullmatch(page):
         raise BadRequest("say which page asks: 8 to 32 hexadecimal digits")
@@ -47,7 +62,11 @@ def page_of(told: Mapping[str, Any]) -> str:
 
 
 def number_in(told: Mapping[str, Any], name: str, most: int) -> int:
-    """A whole one from 0 to ``most``. Raises BadRequest."""
+    """Return the field ``name`` of the request body ``told``.
+
+    Raises:
+        BadRequest: The field is not an integer from 0 to ``most``.
+    """
     number = told.get(name)
     if type(number) is not int or not 0 <= number <= most:
         raise BadRequest(f"{name} is a number from 0 to {most}")

@@ -1,7 +1,9 @@
-"""The register with its dial: the full protocol beside the notes', with the same faults.
+"""This module implements the quorum panel, which runs the full protocol and the naive version side by side.
 
-Each has replicas of its own. Every operation is recorded and judged. The bench lives on the master while a
-page is open; the next master goes on with the round that this one leaves.
+Each protocol has its own replicas, and both suffer the same faults. Users can change W and R. Every
+operation is recorded and checked.
+
+The panel exists on the master while a page is open. The next master continues the current round.
 """
 
 import random
@@ -34,17 +36,17 @@ from app.zookeeper import client as zk, paths
 from app.zookeeper.roots import children
 
 MOST_CLIENTS = 8
-# A gentle load: somewhat less than one operation a second of each client.
+# A light workload: each client performs slightly less than one operation per second.
 _THINK_S = (0.5, 1.5)
 _ENDLESS = 10**9
-_WRITES = 0.4  # of its operations
-# Of the full protocol while pods are harmed: who waits for one that is cut off mostly waits in vain.
+_WRITES = 0.4  # the fraction of operations that are writes
+# The full protocol's timeout during faults. It is short because a partitioned replica rarely responds.
 _HARMED_S = 2.0
-# Between an operation and its verdict: several are judged at once.
+# The delay from an operation to its verdict, so that several operations are checked together.
 _JUDGE_AFTER_S = 0.5
-# What an operation leaves for slow replicas has come to them by then, or never does.
+# An operation's remaining writes reach slow replicas within this time, or never.
 _STRAGGLERS_S = 1.2
-# After the operations that were under way when a new round began.
+# Old objects are deleted after this delay, so that the operations of the previous round can finish.
 _LATE_S = 5.0
 _TITLES = {"full": "The full protocol", "notes": "The short protocol, as in the notes"}
 _ROWS = {
@@ -56,12 +58,22 @@ _ALL = frozenset(range(1, N + 1))
 
 @dataclass(eq=False)
 class Bench:
-    """One master's."""
+    """The state of the quorum panel during one master's term.
+
+    Attributes:
+        _connect: Opens the links to the replicas.
+        _client: This worker's ZooKeeper client, used to watch the replicas.
+        _folder: The folder for history files, on the shared volume.
+        _leads: Returns whether this worker is still the master, as far as it knows.
+        _tell: Called when ``view`` may have changed.
+        _chronicle: The event log, which receives cut links and violations.
+        first_look: Waits until the replicas have been read for the first time.
+    """
 
     _connect: Callable[[], ReplicaLinks]
-    _client: Any  # this worker's session, to look at the replicas with
-    _folder: Path  # on the shared volume
-    _leads: Callable[[], bool]  # at the moment, by all that this worker knows
+    _client: Any
+    _folder: Path
+    _leads: Callable[[], bool]
     _tell: Notify
     _chronicle: Chronicle
 
@@ -70,7 +82,7 @@ class Bench:
         self._links: ReplicaLinks | None = None
         self._harms: Harms = {}
         self._silent: Collection[str] = ()
-        self._apart: dict[int, int] = {}  # replicas that the last operation was not to reach, since when
+        self._apart: dict[int, int] = {}  # replica cut off for the last operation -> since when, in ms
         self._asked_at = 0.0
         self._crowd: object = None
         self._clients = 0
@@ -87,7 +99,7 @@ class Bench:
         self._verdicts = self._ledger.judge()
 
     def close(self) -> None:
-        """No page is open any more, or another master has the round."""
+        """Stop the workload and disconnect, because the last page has closed or the master has changed."""
         self._crowd = None
         self._replicas.stop()
         if self._links is not None:
@@ -95,17 +107,28 @@ class Bench:
 
     @property
     def view(self) -> dict[str, Any]:
+        """The panel as JSON data: the round's settings, the verdicts and the replicas."""
         now = self._now
-        said = {name: (one.outcome, one.sentence, *_ROWS[name]) for name, one in self._verdicts.items()}
+        verdicts = {
+            name: (verdict.outcome, verdict.sentence, *_ROWS[name])
+            for name, verdict in self._verdicts.items()
+        }
         dial = {"round": now.number, "w": now.w, "r": now.r, "clients": self._clients}
-        return {**dial, "verdicts": said, "apart": sorted(self._apart), **self._replicas.view}
+        return {**dial, "verdicts": verdicts, "apart": sorted(self._apart), **self._replicas.view}
 
-    # -- what a page asks for --
+    # -- requests from a page --
 
     def turn(self, now: Mapping[str, Any]) -> None:
-        """Other values of W and R, or the same: a new round on new replicas. Raises BadRequest."""
+        """Begin a new round on new replicas, even if W and R stay the same.
+
+        Args:
+            now: The request body, with ``w`` and ``r``.
+
+        Raises:
+            BadRequest: ``w`` or ``r`` is invalid.
+        """
         fresh = self._now.next(now)
-        (self._folder / fresh.file).touch()  # a next master counts on from here, also if nothing is written
+        (self._folder / fresh.file).touch()  # the next master must find this round even if it is empty
         self._begin(fresh)
         self._apart = {}
         self._replicas.view |= dict.fromkeys(PROTOCOLS, [None] * N)
@@ -116,9 +139,16 @@ class Bench:
         eventlet.spawn_after(_LATE_S, self._forget)
 
     def load(self, told: Mapping[str, Any]) -> None:
-        """As many ``clients`` from now on. Raises BadRequest."""
+        """Replace the background workload.
+
+        Args:
+            told: The request body. ``clients`` is the number of clients, and 0 stops the workload.
+
+        Raises:
+            BadRequest: The number of clients is invalid.
+        """
         self._clients = clients = number_in(told, "clients", MOST_CLIENTS)
-        mine = self._crowd = object()
+        token = self._crowd = object()
         if clients:
             choose = random.Random()
 
@@ -126,18 +156,29 @@ class Bench:
                 op: Action = "write" if choose.random() < _WRITES else "read"
                 self.perform(f"client-{number}", op, "value")
 
-            eventlet.spawn(crowd, clients, _ENDLESS, one, choose, _THINK_S, lambda: self._crowd is not mine)
+            eventlet.spawn(crowd, clients, _ENDLESS, one, choose, _THINK_S, lambda: self._crowd is not token)
         self._tell()
 
     def perform(
         self, process: str, op: Action, text: str, reach: Collection[int] = _ALL, watched: bool = False
     ) -> dict[str, Any]:
-        """Write ``text`` with a number behind it, or read, by both protocols; what became of each.
+        """Perform one write or read with both protocols concurrently, and record it.
 
-        ``reach``: the replicas that it can reach. ``watched``: a write loses the others midway, when these
-        have stored it by both protocols, and somebody has read it by the notes'.
+        Args:
+            process: The client's name in the history.
+            op: ``"read"`` or ``"write"``.
+            text: The value to write. A number is appended to make it unique.
+            reach: The replicas that the operation can reach.
+            watched: Cut off the other replicas in the middle of a write instead of before it. The cut
+                happens after both protocols have stored the value on the reachable replicas, and after
+                another client has read the register of the naive version.
 
-        Raises NotMaster: two masters that record at once would make two histories of one register.
+        Returns:
+            The outcome and the per-replica timings, by protocol.
+
+        Raises:
+            NotMaster: This worker may have lost the master role. Two masters that recorded at the same
+                time would produce two histories of one register.
         """
         if not self._leads():
             raise NotMaster("this worker no longer leads, or can't know it at the moment: try again")
@@ -148,36 +189,36 @@ class Bench:
         links.settle()
         midway = Midway(far if watched else ())
 
-        def ask(protocol: str, who: str = process, asks: Action = op) -> dict[str, Any]:
+        def ask(protocol: str, client: str = process, action: Action = op) -> dict[str, Any]:
             replicas = PartedReplicas(now.object_of(protocol), links.clients, self._replicas.hosted, midway)
             hosts = self._replicas.hosts
 
             def record(do: Callable[[], Versioned], course: Course) -> Versioned:
                 return ledger.record(
-                    who, asks, protocol, value, do,
-                    lambda: [hosts[index] for index in course.counted(asks) if index in hosts],
+                    client, action, protocol, value, do,
+                    lambda: [hosts[index] for index in course.counted(action) if index in hosts],
                 )  # fmt: skip
 
             is_harmed = protocol == "full" and (self._harms or self._apart)
             timeout_s = _HARMED_S if is_harmed else TIMEOUT_S
             register = REGISTERS[protocol]
-            return quorum(replicas, asks, value.encode(), now.quorum, record, timeout_s, register)[0]
+            return quorum(replicas, action, value.encode(), now.quorum, record, timeout_s, register)[0]
 
-        both = [eventlet.spawn(ask, protocol) for protocol in PROTOCOLS]
-        met = {}
+        threads = [eventlet.spawn(ask, protocol) for protocol in PROTOCOLS]
+        concurrent_read = {}
         if watched:
-            with midway.reached(len(both) * len(reach)):
-                met["meanwhile"] = ask("notes", "somebody", "read").get("text")
+            with midway.reached(len(threads) * len(reach)):
+                concurrent_read["meanwhile"] = ask("notes", "somebody", "read").get("text")
                 self._part(far)
-        done = dict(zip(PROTOCOLS, (thread.wait() for thread in both), strict=True))
-        done["notes"] |= met
+        done = dict(zip(PROTOCOLS, (thread.wait() for thread in threads), strict=True))
+        done["notes"] |= concurrent_read
         self._asked_at = time.monotonic()
         if self._judging is None:
             self._judging = eventlet.spawn_after(_JUDGE_AFTER_S, self._judge)
         return done
 
     def _part(self, apart: Collection[int]) -> None:
-        """Let no operation reach these replicas from now on; what others left for them has arrived."""
+        """Make exactly these replicas unreachable, after earlier operations have had time to reach them."""
         if set(apart) == set(self._apart):
             return
         if (rest_s := self._asked_at + _STRAGGLERS_S - time.monotonic()) > 0:
@@ -186,27 +227,36 @@ class Bench:
         self._harmed()
 
     def harm(self, harms: Harms, silent: Collection[str] = ()) -> None:
-        """What is done to the pods now, their replicas share; of the silent ones that isn't known yet."""
+        """Apply the pods' current faults to the replicas that they host.
+
+        Args:
+            harms: The active faults, by pod.
+            silent: The pods whose state is not known yet.
+        """
         self._harms, self._silent = harms, silent
         self._harmed()
 
     def history(self) -> str:
-        """All that is judged, as it is written down."""
-        whole = History.merged(self._ledger.history(protocol) for protocol in PROTOCOLS)
-        return "".join(f"{line}\n" for line in dict.fromkeys(whole.lines()))
+        """Return the checked history of both protocols as JSON Lines."""
+        merged = History.merged(self._ledger.history(protocol) for protocol in PROTOCOLS)
+        return "".join(f"{line}\n" for line in dict.fromkeys(merged.lines()))
 
     def timeline(self) -> str:
-        """It, drawn. Raises HistoryError where nothing has been done."""
+        """Return an HTML page that draws the history as a timeline, with any violation first.
+
+        Raises:
+            HistoryError: No operation has been recorded yet.
+        """
         chapters = [
             Chapter(_TITLES[protocol], self._ledger.history(protocol), self._verdicts[protocol])
             for protocol in sorted(PROTOCOLS, key=lambda name: self._verdicts[name].outcome != "violated")
         ]
         return page(f"W={self._now.w}, R={self._now.r}", chapters)
 
-    # -- inside --
+    # -- internals --
 
     def _connected(self) -> ReplicaLinks:
-        """The links to the replicas, made when they are first needed. Raises a LessonError."""
+        """Return the links to the replicas, and open them on first use. Raises LessonError."""
         with self._connecting:
             if self._links is None:
                 self._links = self._connect()
@@ -214,13 +264,14 @@ class Bench:
             return self._links
 
     def _harmed(self) -> None:
-        """Other pods and links are harmed than before, perhaps under a former master."""
-        harmed, paths_cut = {pod: harm["fault"] for pod, harm in self._harms.items()}, {}
+        """Record the current pod and link faults, which may differ from those of an earlier master."""
+        faults, paths_cut = {pod: fault["fault"] for pod, fault in self._harms.items()}, {}
         for index, at in self._apart.items():
-            harmed[f"link to replica {index}"] = CUT
-            if host := self._replicas.hosts.get(index):  # it is well: the strip says why
+            faults[f"link to replica {index}"] = CUT
+            # the host is healthy, so the event strip explains why its replica is unreachable
+            if host := self._replicas.hosts.get(index):
                 paths_cut[host] = ("path cut", f"the path to replica {index} is cut", at)
-        self._ledger.harmed(harmed, self._silent)
+        self._ledger.harmed(faults, self._silent)
         self._chronicle.lasting("path", paths_cut)
         self._seen()
 
@@ -251,21 +302,29 @@ class Bench:
 
 # --- a fault in the middle of a write: the same one for both protocols, at the same moment ---
 
-# Within this time the replicas that stay have stored it, or never do: well below a write's own deadline.
+# The reachable replicas store a value within this time, or never. It is well below a write's own timeout.
 _PATIENCE_S = 1.5
 
 
 class Midway:
-    """Both have stored at the replicas that stay. What they have sent to the others is still under way."""
+    """Pauses a write of both protocols halfway, so that the same fault hits both at the same point.
+
+    The value is stored on the replicas that stay reachable, while the requests to the others are held back.
+
+    Attributes:
+        far: The replicas that the write is about to lose. If there are none, the write is not paused.
+        stored: A queue that receives a replica's index whenever either protocol's request to it has finished.
+        lost: The event that releases the held requests.
+    """
 
     def __init__(self, far: Collection[int]) -> None:
-        self.far = far  # the replicas that a write is about to lose; none: it goes its way
-        self.stored: Any = queue.LightQueue()  # gets each replica that has, by either protocol
+        self.far = far
+        self.stored: Any = queue.LightQueue()
         self.lost: Any = event.Event()
 
     @contextmanager
     def reached(self, stores: int) -> Iterator[None]:
-        """The block runs when so many have stored it; what is under way to the others goes on after it."""
+        """Wait briefly for ``stores`` finished requests, run the block, then release the held requests."""
         try:
             with eventlet.Timeout(_PATIENCE_S, False):
                 for _ in range(stores):
@@ -276,7 +335,7 @@ class Midway:
 
 
 class PartedReplicas(HostedReplicas):
-    """Those of one write, or read."""
+    """The replicas of one operation. ``midway`` can hold back the writes to some of them."""
 
     def __init__(self, object_id: str, clients: Sequence[Any], hosted: Any, midway: Midway) -> None:
         super().__init__(object_id, clients, hosted)
@@ -285,6 +344,7 @@ class PartedReplicas(HostedReplicas):
     def store(
         self, index: int, data: bytes, znode_version: int, deadline: zk.Deadline
     ) -> int | Offline | NoReply | None:
+        """Write to one replica. If the replica is in ``Midway.far``, first wait to be released."""
         if index in self._midway.far:
             self._midway.lost.wait()
         stored = super().store(index, data, znode_version, deadline)
