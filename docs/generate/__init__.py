@@ -1,1 +1,1 @@
-"""Generators of the pages that are made, not written."""
+"""This package generates parts of the documentation, its HTML version and the in-browser site."""

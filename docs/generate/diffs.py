@@ -1,7 +1,7 @@
-"""Copy each exercise's patch into its block of docs/break-it-yourself.md: ``python -m docs.generate.diffs``.
+"""This module copies each exercise's patch into its block in docs/break-it-yourself.md.
 
-The patch is what a student applies, so it is the source. With ``--check`` nothing is written, and the status
-is 1 where the page is stale.
+Run it as ``python -m docs.generate.diffs``. The patch file is the source, because it is what a student
+applies. With ``--check`` nothing is written, and the exit status is 1 if the page is stale.
 """
 
 import re
@@ -10,12 +10,12 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 PAGE = TOP / "docs" / "break-it-yourself.md"
-# A diff, and the first command after it, which names the patch.
+# Matches a diff block and the command after it, which names the patch file.
 _BLOCK = re.compile(r"(```diff\n)(?P<diff>.*?)(```\n\n```sh\npatch -p1 < (?P<patch>\S+)\n)", re.DOTALL)
 
 
 def regenerated(page: str) -> str:
-    """``page`` with every diff as its patch has it."""
+    """Return ``page`` with each diff block replaced by the current text of its patch."""
 
     def current(block: re.Match[str]) -> str:
         return block[1] + (TOP / block["patch"]).read_text(encoding="utf-8") + block[3]
@@ -24,6 +24,7 @@ def regenerated(page: str) -> str:
 
 
 def main(arguments: list[str]) -> int:
+    """Update the page, or only check it if ``arguments`` is ``--check``. Return the exit status."""
     before = PAGE.read_text(encoding="utf-8")
     after = regenerated(before)
     if arguments == ["--check"]:

@@ -1,4 +1,4 @@
-"""Where a command of the docs runs in a browser's tab: the address of a page of ``site``."""
+"""This module maps a command in the docs to the page of the in-browser site that runs it."""
 
 import re
 import shlex
@@ -10,13 +10,13 @@ from lab.weeks import scripts as all_demos
 from proof.mutants import EXERCISES
 
 _PROGRAMS = ("make", "python3", ".venv/bin/python")
-# A demo's options that the page has, too; others need files, a terminal or live workers.
+# The demo options that the page supports. The others need files, a terminal or live workers.
 _FLAGS, _VALUES = ("weak", "step"), ("seed", "protocol", "faults", "n", "w", "r", "operations", "clients")
 _SECONDS = ("ack-timeout-s", "session-timeout-s")
 
 
 def address(command: str) -> str | None:
-    """None: it needs a machine."""
+    """Return the relative URL that runs ``command`` in the browser, or None if it cannot run there."""
     if patch := re.fullmatch(r"patch -p1 < docs/exercises/(\w+)\.patch", command):
         return f"break.html?exercise={patch[1]}" if patch[1] in EXERCISES else None
     program, *words = shlex.split(command.replace("OPTIONS=", "OPTIONS= "), comments=True) or [""]
@@ -36,13 +36,14 @@ def address(command: str) -> str | None:
 
 
 def _played(name: str, words: list[str]) -> str | None:
-    asked, rest = {"demo": name, "seed": "7"}, iter(words)
+    """Return the URL that runs a demo with these options, or None if the page lacks one of them."""
+    query, rest = {"demo": name, "seed": "7"}, iter(words)
     for word in rest:
         option = word.removeprefix("--")
         if option in _FLAGS:
-            asked[option] = "on"
+            query[option] = "on"
         elif option in (*_VALUES, *_SECONDS):
-            asked[option] = next(rest, "")
+            query[option] = next(rest, "")
         elif option != "simulated":
             return None
-    return f"index.html?{urlencode(asked)}"
+    return f"index.html?{urlencode(query)}"

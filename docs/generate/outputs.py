@@ -1,6 +1,6 @@
-"""Run the simulated demos of docs/demos.md, and put their output there: ``python -m docs.generate.outputs``.
+"""This module runs the simulated demos of docs/demos.md and copies their output into that page.
 
-A test compares the acts that the page shows with those of each demo.
+Run it as ``python -m docs.generate.outputs``. A test compares the acts on the page with those of each demo.
 """
 
 import re
@@ -10,7 +10,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
 PAGE = TOP / "docs" / "demos.md"
-# A command, and the block of what it prints.
+# Matches a command and the block that holds its output.
 _BLOCK = re.compile(
     r"(?P<before>```sh\n\.venv/bin/python (?P<command>demo_\w+\.py --simulated [^\n]+)\n```\n\n```text\n)"
     r".*?(?=^```$)",
@@ -19,10 +19,14 @@ _BLOCK = re.compile(
 
 
 def printed(block: re.Match[str]) -> str:
-    """The block, with what its command prints now. Raises subprocess.CalledProcessError if the demo fails."""
+    """Run the command of a matched block, and return the block with the command's current output.
+
+    Raises:
+        subprocess.CalledProcessError: The demo failed.
+    """
     command = f"set -e; {sys.executable} {block['command']}"
-    ended = subprocess.run(command, shell=True, cwd=TOP, stdout=subprocess.PIPE, text=True, check=True)
-    return block["before"] + ended.stdout.strip("\n") + "\n"
+    result = subprocess.run(command, shell=True, cwd=TOP, stdout=subprocess.PIPE, text=True, check=True)
+    return block["before"] + result.stdout.strip("\n") + "\n"
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
-"""``make pages``: the docs as HTML in the folder ``pages``, diagrams drawn: to project, or to print.
+"""This module implements ``make pages``, which renders the docs as HTML in the folder ``pages``.
 
-Nothing of it asks the network. A click on a table makes it as large as the screen, and another click small.
+The pages are meant for projecting or printing. Their diagrams are already drawn, and they make no network
+requests. A click on a table enlarges it to the whole screen, and another click restores it.
 """
 
 import html
@@ -29,18 +30,23 @@ _LINK = re.compile(r'(href|src)="(?!\w+:|#)([^"#]+)(#[^"]*)?"')
 
 
 def sources() -> list[Path]:
-    """The pages, from the top of the tree."""
+    """Return the Markdown files to render, relative to the repository root."""
     found = [*TOP.glob("*.md"), *TOP.glob("proof/*.md"), *sorted((TOP / "docs").rglob("*.md"))]
     return [path.relative_to(TOP) for path in found]
 
 
 @contextmanager
 def drawing(program: str | None) -> Iterator[Draw]:
-    """Yields what turns a mermaid diagram into SVG, in a browser that asks nobody else, if there is one."""
+    """Provide a function that converts a Mermaid diagram to HTML.
+
+    Args:
+        program: The browser that draws the diagrams as SVG, without network access. If it is None, the
+            diagrams remain text.
+    """
     if program is None:
         yield lambda diagram: f"<pre>{html.escape(diagram)}</pre>"
         return
-    from playwright.sync_api import sync_playwright  # a second, which who only lists the pages needn't wait
+    from playwright.sync_api import sync_playwright  # imported late, because it takes a second
 
     with sync_playwright() as playwright:
         window = browser.launch(playwright, program)
@@ -64,12 +70,17 @@ def page(
     behind: Callable[[str, str], str] = lambda *_: "",
     ahead: str = "",
 ) -> str:
-    """One page as HTML. Links to other pages lead to their HTML, and those to code into the tree.
+    """Render one Markdown file as HTML.
+
+    Links to other Markdown files are redirected to their HTML versions, and links to code follow ``code``.
 
     Args:
-        code: where a file of the tree is, from the folder of all pages.
-        behind: what stands behind a block of commands, on a page so far below the first.
-        ahead: the first links of each page.
+        source: The Markdown file, relative to the repository root.
+        draw: Converts a Mermaid diagram to HTML.
+        code: A format string that turns a repository path into a URL relative to the output folder.
+        behind: Returns the HTML to insert after a shell block. It receives the block's commands and the
+            relative path from the page to the output folder.
+        ahead: HTML for the first links in the page's navigation.
     """
     markdown = MarkdownIt("commonmark").enable("table")
     additions: list[str] = []  # their links are final, so they are inserted after the others are rewritten
@@ -95,6 +106,14 @@ def page(
 
 
 def framed(source: Path, title: str, body: str, ahead: str = "") -> str:
+    """Insert a title and a body into the HTML template, and return the complete page.
+
+    Args:
+        source: The page's relative path, which determines the path back to the output folder.
+        title: The title, as plain text.
+        body: The body, as HTML.
+        ahead: HTML for the first links in the page's navigation.
+    """
     home = "../" * (len(source.parts) - 1)
     around = (
         _TEMPLATE.replace("{ahead}", ahead).replace("{title}", html.escape(title)).replace("{home}", home)
@@ -103,24 +122,31 @@ def framed(source: Path, title: str, body: str, ahead: str = "") -> str:
 
 
 def _named(heading: re.Match[str]) -> str:
-    """With the name that a link to it has, as GitHub makes it."""
+    """Return the heading with the anchor id that GitHub would give it."""
     words = html.unescape(re.sub("<[^>]*>", "", heading[2])).lower()
     name = re.sub(r"[^\w -]", "", words).replace(" ", "-")
     return f'<{heading[1]} id="{name}">{heading[2]}</{heading[1]}>'
 
 
 def _led(source: Path, link: re.Match[str], code: str) -> str:
+    """Return a relative link, rewritten for the HTML output."""
     kind, target, anchor = link[1], link[2], link[3] or ""
     if target.endswith(".md"):
         return f'{kind}="{target.removesuffix(".md")}.html{anchor}"'
     if target.endswith((".png", ".svg")):
-        return link[0]  # it is copied
+        return link[0]  # images are copied to the same relative path
     place = os.path.normpath(source.parent / target)
     return f'{kind}="{"../" * (len(source.parts) - 1)}{code.format(Path(place).as_posix())}"'
 
 
 def write(into: Path, program: str | None, **options: Any) -> None:
-    """All of them, with their pictures; ``options`` are those of :func:`page`."""
+    """Render all pages and copy their images.
+
+    Args:
+        into: The output folder.
+        program: The browser that draws the diagrams, or None to leave them as text.
+        **options: Passed to :func:`page`.
+    """
     with drawing(program) as draw:
         for source in sources():
             target = (into / source).with_suffix(".html")
@@ -133,6 +159,7 @@ def write(into: Path, program: str | None, **options: Any) -> None:
 
 
 def main() -> int:
+    """Write the pages. Return 0, or 1 if no browser is installed."""
     if (program := browser.found()) is None:
         print(browser.REMEDY, file=sys.stderr)
         return 1

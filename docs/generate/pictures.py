@@ -1,8 +1,8 @@
-"""Make the tables of docs/jobs.md: ``python -m docs.generate.pictures``. Takes some minutes.
+"""This module generates the tables of docs/jobs.md. It takes a few minutes.
 
-The first comes from the rule in ``app/jobs/pictures/keeping.py``, the others from equalizing every kind of
-TIFF that tifffile can write. A test says when the page is stale, but for the numbers of
-all kinds and of those refused.
+Run it as ``python -m docs.generate.pictures``. The first table comes from the rule in
+``app/jobs/pictures/keeping.py``. The others come from equalizing every kind of TIFF that tifffile can
+write. A test detects a stale page, but does not check the number of all kinds or of refused kinds.
 """
 
 import dataclasses
@@ -19,7 +19,7 @@ PAGE = Path(__file__).resolve().parents[1] / "jobs.md"
 
 
 def regenerated(page: str, tables: Mapping[str, Iterable[str]]) -> str:
-    """``page`` with the lines of each table between its two marks."""
+    """Return ``page`` with each table's lines placed between ``<!-- NAME -->`` and ``<!-- end -->``."""
     for name, lines in tables.items():
         mark = f"<!-- {name} -->\n\n"
         before, behind = page.split(mark)
@@ -28,7 +28,7 @@ def regenerated(page: str, tables: Mapping[str, Iterable[str]]) -> str:
 
 
 def kept() -> dict[str, list[str]]:
-    """The table of what is kept beside the pixels."""
+    """Return the table of the metadata that is preserved, as lines under the table's name."""
     rows = ["| kept | TIFF tags | PNG chunks | JPEG segments |", "|---|---|---|---|"]
     for row in RULE:
         segments = ("COM" if marker == 0xFE else f"APP{marker - 0xE0}" for marker, _ in row.segments)
@@ -38,10 +38,12 @@ def kept() -> dict[str, list[str]]:
 
 
 def swept(found: Mapping[Kind, Ending]) -> dict[str, list[str]]:
-    """The table of which TIFFs are taken, and the counts."""
-    totals = Counter(ending.said for ending in found.values())
-    counts = ", ".join(f"{totals[said]:,} {said}" for said in ("exact", "refused", "wrong", "called damaged"))
-    exact = [kind for kind, ending in found.items() if ending.said == "exact"]
+    """Return the counts and the tables of accepted and refused TIFFs, given the outcome for each kind."""
+    totals = Counter(outcome.said for outcome in found.values())
+    counts = ", ".join(
+        f"{totals[label]:,} {label}" for label in ("exact", "refused", "wrong", "called damaged")
+    )
+    exact = [kind for kind, outcome in found.items() if outcome.said == "exact"]
     never = _missing(found, exact)
     rows = ["| a TIFF of | becomes | but is refused with |", "|---|---|---|"]
     for colour, samples in dict.fromkeys((kind.colour, kind.samples) for kind in exact):
@@ -61,7 +63,7 @@ def swept(found: Mapping[Kind, Ending]) -> dict[str, list[str]]:
 
 
 def _missing(kinds: Iterable[Kind], taken: Iterable[Kind]) -> dict[str, set[str]]:
-    """What some kinds have, part by part, and none that is taken."""
+    """Return, for each field of ``Kind``, the values that occur in ``kinds`` but not in ``taken``."""
     kinds, taken, parts = list(kinds), list(taken), [field.name for field in dataclasses.fields(Kind)]
     return {
         part: {getattr(kind, part) for kind in kinds} - {getattr(kind, part) for kind in taken}
@@ -70,9 +72,10 @@ def _missing(kinds: Iterable[Kind], taken: Iterable[Kind]) -> dict[str, set[str]
 
 
 def main() -> int:
+    """Update the page. Return 1 if any TIFF gave a wrong result or was reported as damaged, else 0."""
     found = endings(every_kind())
     PAGE.write_text(regenerated(PAGE.read_text(encoding="utf-8"), kept() | swept(found)), encoding="utf-8")
-    return int(any(ending.said in ("wrong", "called damaged") for ending in found.values()))
+    return int(any(outcome.said in ("wrong", "called damaged") for outcome in found.values()))
 
 
 if __name__ == "__main__":

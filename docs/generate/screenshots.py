@@ -1,6 +1,7 @@
-"""`make screenshots`: the page at each step of its lesson, as docs/lab.md shows them.
+"""This module implements ``make screenshots``, which captures each lesson step for docs/lab.md.
 
-Five real workers, Debian's Chromium, and the buttons that a class would press.
+It starts five real workers, opens the web UI in Debian's Chromium, and presses the buttons that a class
+would press.
 """
 
 import io
@@ -21,11 +22,11 @@ from tests.classroom.test_lesson import SEEN
 FOLDER = Path(__file__).resolve().parents[2] / "docs" / "screenshots"
 PATIENCE_MS = 60_000
 SIZES = ((1366, 768), (1920, 1080))
-COLOURS = 96  # a palette: a tenth of the bytes, and nothing that a person would miss
+COLOURS = 96  # a palette image has a tenth of the size, with no noticeable loss
 
 
 class Studio:
-    """One browser before one cluster."""
+    """A browser together with the cluster whose web UI it shows."""
 
     def __init__(self, browser: Browser, url: str, cluster: Cluster) -> None:
         self._browser = browser
@@ -33,6 +34,7 @@ class Studio:
         self.cluster = cluster
 
     def open(self, size: tuple[int, int], scheme: str = "light") -> Page:
+        """Open the web UI at this viewport size and colour scheme, and wait until five pods appear."""
         view: Any = {"width": size[0], "height": size[1]}
         page = self._browser.new_page(viewport=view, color_scheme=scheme)  # type: ignore[arg-type]
         page.set_default_timeout(PATIENCE_MS)
@@ -42,7 +44,7 @@ class Studio:
 
 
 def shoot(page: Page, name: str, *, whole: bool = False) -> None:
-    """A PNG of what is on the screen, or of all of the page."""
+    """Save the viewport, or the entire page if ``whole`` is true, as docs/screenshots/NAME.png."""
     data = page.screenshot(full_page=whole)
     picture = Image.open(io.BytesIO(data)).convert("RGB").quantize(COLOURS, dither=Image.Dither.NONE)
     picture.save(FOLDER / f"{name}.png", optimize=True)
@@ -50,7 +52,7 @@ def shoot(page: Page, name: str, *, whole: bool = False) -> None:
 
 
 def has(page: Page, selector: str, *words: str) -> None:
-    """Wait until all these words stand there."""
+    """Wait until the element that ``selector`` matches contains all these words."""
     script = """([selector, words]) => {
         const text = document.querySelector(selector)?.textContent ?? "";
         return words.every((word) => text.includes(word));
@@ -59,10 +61,11 @@ def has(page: Page, selector: str, *words: str) -> None:
 
 
 STEP_MS = 400_000  # a step waits for up to two minutes, several times
-TRIES = 12  # clicks: a step has four at most, and is begun again where a write took too long
+TRIES = 12  # clicks per step; a step needs at most four, but restarts if a write took too long
 
 
 def take(studio: Studio) -> None:
+    """Capture each lesson step in both sizes, and then the dark theme and the phone layout."""
     page = studio.open(SIZES[0])
     page.click("#lesson-open")
     for number, (selector, *words) in enumerate(SEEN, 1):
@@ -94,6 +97,7 @@ def take(studio: Studio) -> None:
 
 
 def main() -> int:
+    """Start the cluster on ``ZK_HOSTS`` and take the screenshots. Return 0, or 2 if there is no browser."""
     hosts, program = os.environ["ZK_HOSTS"], browser.found()
     if program is None:
         print(browser.REMEDY, file=sys.stderr)

@@ -1,9 +1,11 @@
-"""``make site``: the demos in a browser's tab, as a folder of static files, ``site``, for any web server.
+"""This module implements ``make site``, which builds the in-browser version in the folder ``site``.
 
-What is fetched (npm, pip) is pinned with its hash, in lab/tab/package-lock.json and requirements.lock.
+The result is a set of static files for any web server. Everything that npm and pip download is pinned by
+hash, in lab/tab/package-lock.json and requirements.lock.
 
-lab/tab has the pages' source. Each HTML file there is a page, and its addresses are relative. It gets its
-Python by lab/tab/python.js, which says how, and that one's worker by lab/tab/ready.js.
+The source of the pages is in lab/tab. Each HTML file there is one page, and uses only relative URLs. A
+page gets its Python interpreter from lab/tab/python.js, which explains how. The interpreter's web worker
+is set up by lab/tab/ready.js.
 """
 
 import gzip
@@ -34,7 +36,7 @@ from proof.mutants import ARCHIVE, EXERCISES, apply, copy_of_the_tree, unseal
 
 TOP = Path(__file__).resolve().parents[2]
 SOURCE, INTO, CACHE = TOP / "lab" / "tab", TOP / "site", TOP / ".venv" / "tab"
-# Those of the demos and of the page, beside greenlet, in whose place there is ours.
+# The packages that the demos and the web UI need, except greenlet, which lab/tab/greenlet.py replaces.
 PACKAGES = (
     "annotated-types", "blinker", "click", "dnspython", "eventlet", "flask", "itsdangerous", "jinja2",
     "kazoo", "markdown-it-py", "mdurl", "multipart", "pydantic", "pydantic-core", "pygments", "rich",
@@ -42,20 +44,20 @@ PACKAGES = (
 )  # fmt: skip
 PROJECT = ("app", "lab", "docs/examples", "docs/exercises", "homework", "proof")
 RUNS = '<a href="{home}index.html">Demos</a> · <a href="{home}laboratory.html">Laboratory</a> · '
-# Where the tab's Python has them.
+# Where each part is placed in Pyodide's file system.
 PLACES = {
     "standard": "/lib/python3.14", "packages": "/lib/python3.14/site-packages", "project": "/project",
 }  # fmt: skip
 
 
 def locked(packages: tuple[str, ...]) -> str:
-    """Their lines of requirements.lock."""
+    """Return the entries of requirements.lock for these packages."""
     parts = re.split(r"^(?=\w)", (TOP / "requirements.lock").read_text(encoding="utf-8"), flags=re.M)
     return "".join(part for part in parts if part.partition("==")[0] in packages)
 
 
 def install(packages: tuple[str, ...], into: Path) -> None:
-    """As the tab's Python needs them."""
+    """Install the Pyodide-compatible wheels of these packages into a folder, checking their hashes."""
     wanted = CACHE / "wanted.txt"
     wanted.write_text(locked(packages), encoding="utf-8")
     subprocess.run(
@@ -68,13 +70,16 @@ def install(packages: tuple[str, ...], into: Path) -> None:
 
 
 def packed(files: Mapping[str, bytes], into: Path) -> None:
-    """One line that names them, with their sizes; then all of them (``unpack`` in lab/tab/ready.js)."""
+    """Write files into one gzip archive, which ``unpack`` in lab/tab/ready.js reads.
+
+    The first line lists the names and sizes as JSON. The concatenated contents follow.
+    """
     names = json.dumps([[name, len(data)] for name, data in files.items()])
     into.write_bytes(gzip.compress(b"\n".join([names.encode(), b"".join(files.values())]), mtime=0))
 
 
 def modules(files: Iterable[str]) -> list[str]:
-    """Their names, where Python finds them."""
+    """Return the module names under which Python imports these files."""
     python = {re.sub(r"^/(project|lib/python3.14(/site-packages)?)/", "", file) for file in files}
     names = {re.sub(r"(/__init__)?\.pyc?$", "", file).replace("/", ".") for file in python}
     return sorted(name for name in names if "/" not in name and "__pycache__" not in name)
@@ -98,14 +103,18 @@ def is_copy_of_assignment(file: Path) -> bool:
 
 
 def python(into: Path) -> None:
-    """Python, its packages and the project in three parts: what runs it, what a demo imports, the rest."""
+    """Build the Python runtime as three archives in the site folder ``into``.
+
+    machine.pack holds the interpreter. first.pack holds the modules that a demo imports. rest.pack holds
+    the remaining standard library, packages and project files, and is loaded on demand.
+    """
     work, pyodide = CACHE / "work", CACHE / "node_modules" / "pyodide"
     shutil.rmtree(work, ignore_errors=True)
     install(PACKAGES, work / "packages")
     shutil.copy(SOURCE / "greenlet.py", work / "packages")
     (work / "packages" / "icu4py").mkdir()
     shutil.copy(SOURCE / "breakers.py", work / "packages" / "icu4py")
-    # There is no wheel for this platform, and half of the package is the same in Python.
+    # markupsafe has no wheel for this platform, but it includes a pure Python version of its C extension.
     compiled = shutil.ignore_patterns("__pycache__", "_speedups*")
     shutil.copytree(Path(markupsafe.__file__).parent, work / "packages" / "markupsafe", ignore=compiled)
     with zipfile.ZipFile(pyodide / "python_stdlib.zip") as standard:
@@ -143,7 +152,15 @@ def python(into: Path) -> None:
 
 
 def is_known(file: Path, known: set[Path]) -> bool:
-    """Whether it is a module of these, or stands beside one and is no module."""
+    """Return whether a file belongs in first.pack.
+
+    That is the case for a module in ``known``, and for a data file in or directly below a known package,
+    or at the top level.
+
+    Args:
+        file: A path relative to the build folder.
+        known: The modules that the demos import, as paths without a suffix.
+    """
     if file.suffix in (".py", ".pyc"):
         source = (
             file.parent.parent / file.name.partition(".")[0] if file.parent.name == "__pycache__" else file
@@ -156,23 +173,23 @@ def is_known(file: Path, known: set[Path]) -> bool:
 
 
 def exercises() -> dict[str, Any]:
-    """The protocols' files as they are, and as each patch of docs/break-it-yourself.md makes them."""
+    """Return the protocol files, unchanged and as each patch of docs/break-it-yourself.md changes them."""
     page = TOP / "docs" / "break-it-yourself.md"
     text = page.read_text(encoding="utf-8") if page.is_file() else ""  # a handout has none
     files, changed = dict[str, dict[str, str]](), []
     pattern = r"^## \d+\. ([^\n]+)(?:(?!^## ).)+?docs/exercises/(\w+)\.patch"
     for title, name in re.findall(pattern, text, flags=re.M | re.S):
         patch = TOP / "docs" / "exercises" / f"{name}.patch"
-        with TemporaryDirectory() as den:
-            (path,) = apply(patch, copy_of_the_tree(Path(den), ["app"]))
-            broken = (Path(den) / path).read_text(encoding="utf-8")
+        with TemporaryDirectory() as workdir:
+            (path,) = apply(patch, copy_of_the_tree(Path(workdir), ["app"]))
+            broken = (Path(workdir) / path).read_text(encoding="utf-8")
         files[path] = {"text": (TOP / path).read_text(encoding="utf-8"), "world": EXERCISES[name][0]}
         changed.append({"name": name, "title": title, "path": path, "text": broken})
     return {"files": files, "exercises": changed}
 
 
 def runs(into: Path) -> None:
-    """Those with a run in them."""
+    """Write the interactive pages, with their scripts, exercises and assignments."""
     shipped = {script: (name, CLAIMS[name]) for name, script in DEMOS.items()}
     others = {str(file.relative_to(TOP)): (name, file.name) for name, file in scripts().items()}
     demos = "".join(
@@ -180,8 +197,8 @@ def runs(into: Path) -> None:
         for script, (name, claim) in {**shipped, **others, **shipped}.items()
     )
     assignments = {name: file_of(name).read_text(encoding="utf-8") for name in ASSIGNMENTS}
-    for name, told in {"exercises": exercises(), "assignments": assignments}.items():
-        (into / "tab" / f"{name}.json").write_text(json.dumps(told), encoding="utf-8")
+    for name, data in {"exercises": exercises(), "assignments": assignments}.items():
+        (into / "tab" / f"{name}.json").write_text(json.dumps(data), encoding="utf-8")
     for file in SOURCE.iterdir():
         if file.suffix in (".js", ".css") and file.name != "timeline.js":
             shutil.copy(file, into / "tab")
@@ -202,13 +219,18 @@ def bundle(script: Path, script_format: str, folder: Path) -> None:
 
 
 def docs(into: Path, program: str | None) -> None:
-    """With the code that they link, and a button for each command that runs in a tab."""
+    """Write the docs and the code that they link to. Commands that can run in the browser get a link.
+
+    Args:
+        into: The site folder.
+        program: The browser that draws the diagrams, or None to leave them as text.
+    """
     pages.write(into, program, code="code/{}.html", behind=buttons, ahead=RUNS)
     about = into / "docs" / "tab.html"
-    led = re.sub(
+    with_links = re.sub(
         r"<code>(\w+\.html[^<]*)", r'<code><a href="../\1">\1</a>', about.read_text(encoding="utf-8")
     )
-    about.write_text(led, encoding="utf-8")
+    about.write_text(with_links, encoding="utf-8")
     texts = [page.read_text(encoding="utf-8") for page in into.rglob("*.html")]
     linked = {Path(link) for text in texts for link in re.findall(r'"(?:\.\./)*code/([^"#]+)\.html', text)}
     inside = {file.relative_to(TOP) for link in linked for file in (TOP / link).glob("*.*") if file.is_file()}
@@ -219,9 +241,9 @@ def docs(into: Path, program: str | None) -> None:
             if (TOP / file).is_file()
             else ""
         )
-        for one in sorted(inside):
-            if one.parent == file:
-                body += f'<p><a href="{file.name}/{one.name}.html">{one.name}</a></p>'
+        for child in sorted(inside):
+            if child.parent == file:
+                body += f'<p><a href="{file.name}/{child.name}.html">{child.name}</a></p>'
         target = into / "code" / f"{file}.html"
         target.parent.mkdir(parents=True, exist_ok=True)
         text = pages.framed(Path("code", file), str(file), f"<h1>{file}</h1>{body}", RUNS)
@@ -229,20 +251,29 @@ def docs(into: Path, program: str | None) -> None:
 
 
 def buttons(commands: str, home: str) -> str:
-    found = {line: place for line in commands.splitlines() if (place := address(line))}
-    links = (f'<a href="{home}{html.escape(place)}">{html.escape(line)}</a>' for line, place in found.items())
+    """Return HTML links for the commands of a shell block that can run in the browser.
+
+    Args:
+        commands: The block's text, with one command on each line.
+        home: The relative path from the page to the site folder.
+    """
+    found = {line: url for line in commands.splitlines() if (url := address(line))}
+    links = (f'<a href="{home}{html.escape(url)}">{html.escape(line)}</a>' for line, url in found.items())
     return f"<p>In this tab: {' · '.join(links)}</p>" if found else ""
 
 
 def licences(into: Path) -> None:
-    """Of what is shipped, beside it. Python's own is that of typing_extensions."""
+    """Write licences.txt with the licences of everything that the site ships.
+
+    Python's licence is included as that of typing_extensions, which uses the same one.
+    """
     shipped = [
         *(CACHE / "work" / "packages").glob("*.dist-info"),
         *(CACHE / "node_modules").glob("**/package.json"),
     ]
     texts = [f"Pyodide\n\n{(SOURCE / 'LICENSE.pyodide').read_text(encoding='utf-8')}"]
-    for one in shipped:
-        folder = one if one.is_dir() else one.parent
+    for package in shipped:
+        folder = package if package.is_dir() else package.parent
         files = [
             file
             for file in folder.rglob("*")

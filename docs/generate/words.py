@@ -1,4 +1,7 @@
-"""Copy what the page explains from docs/glossary.md into its words.js: ``python -m docs.generate.words``."""
+"""This module copies the terms that the web UI explains from docs/glossary.md into words.js.
+
+Run it as ``python -m docs.generate.words``.
+"""
 
 import json
 import re
@@ -12,7 +15,11 @@ _ROW = re.compile(r"^\| (?P<words>.+?) \| (?P<means>.+?)(?: \(\[.*\))? \|$", re.
 
 
 def regenerated(glossary: str) -> str:
-    """The module, with each of these words as the glossary has it. KeyError where one is missing."""
+    """Return the source of words.js, with each term defined as in the text ``glossary``.
+
+    Raises:
+        KeyError: The glossary lacks one of the terms.
+    """
     means = {word: row["means"] for row in _ROW.finditer(glossary) for word in row["words"].split(", ")}
     lines = [f"  {json.dumps(word)}: {json.dumps(means[word], ensure_ascii=False)},\n" for word in _EXPLAINED]
     return "".join(

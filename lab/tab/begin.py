@@ -1,4 +1,4 @@
-"""In the tab's worker: an order of the page, carried out as a terminal would."""
+"""This module runs in the browser's web worker, and executes a page's command as a terminal would."""
 
 import importlib
 import json
@@ -17,27 +17,33 @@ _TIMELINE = Path("/timeline.html")
 
 
 def carry_out(order: str) -> None:
-    """``{"files": {path: text}, "act": "module:function", "given": [...]}``; a timeline's place is last."""
+    """Execute one command and report its exit status to the page.
+
+    Args:
+        order: JSON of the form ``{"files": {path: text}, "act": "module:function", "given": [...]}``. The
+            files are written first. The function is then called with the ``given`` arguments, followed by
+            the path for the timeline.
+    """
     vars(os)["_exit"] = leave
-    given = json.loads(order)
-    for path, text in given.get("files", {}).items():
+    command = json.loads(order)
+    for path, text in command.get("files", {}).items():
         Path(path).write_text(text, encoding="utf-8")
-    module, _, name = given["act"].partition(":")
-    act = getattr(importlib.import_module(module), name)
+    module, _, name = command["act"].partition(":")
+    function = getattr(importlib.import_module(module), name)
     try:
-        status = act(*given["given"], str(_TIMELINE))
-    except SystemExit as ending:  # of bad usage
+        status = function(*command["given"], str(_TIMELINE))
+    except SystemExit as ending:  # raised for invalid arguments
         status = int(ending.code or 0)
     leave(status)
 
 
 def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
-    """As ``python SCRIPT --simulated --seed SEED OPTIONS``."""
+    """Run a demo as ``python SCRIPT --simulated --seed SEED OPTIONS --timeline TIMELINE`` would."""
     begin(seed)
     from app.demo import demo_run, story
 
     class Story(story.Story):
-        """The page has the timeline, and the key that goes on."""
+        """Demo output for a page, which shows the timeline itself and supplies the Enter key."""
 
         def note(self, line: str, style: str = "") -> None:
             if not line.startswith("timeline: "):
@@ -49,15 +55,19 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
             run_sync(js.outside.next())
 
     vars(demo_run)["Story"] = Story
-    sys.path.append(str(Path(script).parent))  # what stands beside it
+    sys.path.append(str(Path(script).parent))  # lets the script import modules from its own folder
     play(seed, script, *options, "--timeline", timeline)
 
 
 def leave(status: int) -> NoReturn:
-    """There is no process to end: the page ends the worker."""
+    """Send the exit status and the timeline to the page, and wait until it terminates the web worker.
+
+    This replaces ``os._exit``, because there is no process to end. If the browser cannot suspend Python,
+    SystemExit is raised instead of waiting.
+    """
     sys.stdout.flush()
-    drawn = _TIMELINE.read_text(encoding="utf-8") if _TIMELINE.exists() else ""
-    js.outside.post({"status": status, "timeline": drawn})
+    timeline = _TIMELINE.read_text(encoding="utf-8") if _TIMELINE.exists() else ""
+    js.outside.post({"status": status, "timeline": timeline})
     while can_run_sync():
         run_sync(js.Promise.new(lambda *_: None))
     raise SystemExit(status)

@@ -1,4 +1,4 @@
-"""icu4py's, where a browser has ICU: the words of a text, and what stands between them."""
+"""This module replaces ``icu4py.breakers`` in the browser, by using the browser's own ICU."""
 
 from collections.abc import Iterator
 
@@ -6,6 +6,9 @@ import js
 
 
 def WordBreaker(text: str, locale: str) -> Iterator[str]:  # noqa: N802 (the package's name for it)
-    """``locale``: "root", for which a browser says "und"."""
+    """Return the segments of ``text``: its words and the characters between them.
+
+    ``locale`` is ignored. The root locale is always used, which browsers call "und".
+    """
     segments = js.Intl.Segmenter.new("und", js.JSON.parse('{"granularity": "word"}')).segment(text)
-    return (one.segment for one in segments)
+    return (part.segment for part in segments)

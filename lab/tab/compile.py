@@ -1,6 +1,7 @@
-"""Compile what the tab's Python gets, and note what a demo imports: that travels first.
+"""This script compiles the Python files for the browser, and lists those that the demos import.
 
-Others' packages go without their source. Ours have both: they are read and changed there.
+The listed files are downloaded first. Third-party packages and the standard library are shipped as
+bytecode only. The project's files keep their source, because users read and edit it in the browser.
 """
 
 import compileall
@@ -18,12 +19,19 @@ STANDARD = "/lib/python314.zip"
 
 
 def compiled(folder: Path, mode: Mode, *, legacy: bool = False) -> None:
+    """Compile all Python files in a folder, and exit if one of them fails.
+
+    Args:
+        folder: The folder to compile, including its subfolders.
+        mode: Whether Python checks the bytecode against the source on import.
+        legacy: Write each .pyc file next to its source, so that it can be imported without the source.
+    """
     if not compileall.compile_dir(folder, quiet=1, invalidation_mode=mode, stripdir=WORK, legacy=legacy):
         raise SystemExit(f"{folder}: not all of it is Python")
 
 
 def imported() -> list[str]:
-    """The files of all modules that the demos know, also of those that they import late."""
+    """Return the files of all modules that the demos use, including those that they import lazily."""
     os.chdir(WORK / "project")
     sys.path[:0] = [str(WORK / "project"), str(WORK / "packages")]
     warnings.filterwarnings("ignore", message=r"\s*Eventlet is deprecated")
@@ -40,8 +48,10 @@ def imported() -> list[str]:
     sys.path += [str(script.parent) for script in demos]
     names += [script.stem for script in demos]
     for package in ("app.demo", "app.checker", "app.checker.timeline"):
-        names += [f"{package}.{one.name}" for one in iter_modules(importlib.import_module(package).__path__)]
-    names.remove("app.demo.performance")  # an earlier name, which says so
+        names += [
+            f"{package}.{info.name}" for info in iter_modules(importlib.import_module(package).__path__)
+        ]
+    names.remove("app.demo.performance")  # kept only for demos written for release 10.0
     for name in names:
         if name.rpartition(".")[2] != "__main__" or name.startswith("lab"):
             importlib.import_module(name)

@@ -1,7 +1,8 @@
-"""The course's job without a package, of one grey picture of 8 bits (PGM), as the browser has decoded it.
+"""This module implements the course's equalization job in pure Python, for the in-browser version.
 
-In a tab, where there is neither numpy nor Pillow, it takes the place of app/jobs/equalize.py. The new levels
-are the same. The browser makes the result a PNG (seam.js).
+It replaces app/jobs/equalize.py there, because numpy and Pillow are not available. The input is one 8-bit
+greyscale image (PGM) that the browser has decoded. The job computes the same new levels as the original.
+The browser converts the result to PNG (see seam.js).
 """
 
 import math
@@ -17,11 +18,11 @@ from pydantic import JsonValue
 
 from app.jobs.job import MOST_PIECES, Buffer, Job, Piece, Split, Unusable
 
-_TASK_S = 0.08  # virtual: a task takes its time, so that a person sees who does it
+_TASK_S = 0.08  # virtual seconds per task, so that a user can see which worker runs it
 
 
 def _head(file: IO[bytes]) -> tuple[int, int]:
-    """Width and height; the pixels follow."""
+    """Read a PGM header and return the width and height. The file is left at the first pixel."""
     kind, size, top = file.readline(4), file.readline(20).split(), file.readline(5)
     if (kind, len(size), top) != (b"P5\n", 2, b"255\n"):
         raise Unusable("this browser can't show the file as a picture", unknown_format=True)
@@ -29,7 +30,10 @@ def _head(file: IO[bytes]) -> tuple[int, int]:
 
 
 class Equalize(Job):
-    """Results of "histograms": how many pixels have each of 256 levels."""
+    """Histogram equalization of a PGM image. ``Job`` documents the methods.
+
+    Each task of the "histograms" phase returns the number of pixels at each of the 256 levels.
+    """
 
     phases = ("histograms", "equalize")
     accepts = "a picture that this browser can show"
@@ -63,7 +67,7 @@ class Equalize(Job):
         return array("Q", map(bytes(piece).count, range(256))).tobytes()
 
     def reduce(self, results: Iterable[Buffer], about: Mapping[str, JsonValue]) -> Buffer:
-        """The new level of each old one, as app/jobs/pictures/levels.py defines it."""
+        """Return the table that maps each old level to a new one, as app/jobs/pictures/levels.py does."""
         counts = zip(*(array("Q", bytes(result)) for result in results), strict=True)
         sums = list(accumulate(map(sum, counts)))
         lowest = next(filter(None, sums))

@@ -1,10 +1,14 @@
-"""What eventlet uses of greenlet, where a browser switches the stacks (JSPI): in a tab, greenlet itself.
+"""This module replaces greenlet in the browser. It implements the part of the API that eventlet uses.
 
-The browser can only let a stack wait for a promise. So who switches tells it whose stack goes on, and waits
-for its own to be next. Pyodide's ``run_sync`` asks an event loop, which takes ten times as long: so ready.js
-answers a ``poll`` of no file, whose timeout is a stack's number.
+The browser switches stacks with JavaScript Promise Integration (JSPI), which can only suspend a stack
+until a promise resolves. So a greenlet that switches tells JavaScript which stack to resume, and then
+waits until its own stack is resumed.
 
-What has begun and is forgotten never goes on: the real greenlet would end it.
+Pyodide's ``run_sync`` would go through an event loop, which takes ten times as long. Instead, a switch
+calls ``poll`` with no file descriptors and passes the stack's number as the timeout. ready.js handles that
+call.
+
+A greenlet that has started and is then abandoned never resumes. The real greenlet package would terminate it.
 """
 
 import select
@@ -15,11 +19,20 @@ from typing import Any
 
 
 class GreenletExit(BaseException):
-    """Ends a green thread, and is what its parent gets."""
+    """Ends a greenlet quietly. The parent receives it as a return value."""
 
 
 class greenlet:  # noqa: N801 (the package's name for it)
-    """A function on a stack of its own."""
+    """A function that runs on its own stack.
+
+    Attributes:
+        run: The function to run.
+        parent: The greenlet that continues when this one ends. By default it is the one that created this
+            one.
+        number: Identifies the stack to JavaScript.
+        begun: Whether the greenlet has started.
+        dead: Whether the greenlet has ended.
+    """
 
     GreenletExit = GreenletExit
     run: Callable[..., Any]
@@ -38,10 +51,11 @@ class greenlet:  # noqa: N801 (the package's name for it)
 
     @staticmethod
     def getcurrent() -> "greenlet":
+        """Return the greenlet that is running."""
         return _Now.current
 
     def switch(self, *args: Any, **kwargs: Any) -> Any:
-        """Go on there, and return what somebody switches back with."""
+        """Switch to this greenlet, and return the value that is passed when the caller is resumed."""
         return self._go_on((args, kwargs), None)
 
     def throw(
@@ -50,7 +64,7 @@ class greenlet:  # noqa: N801 (the package's name for it)
         value: Any = None,
         trace: TracebackType | None = None,
     ) -> Any:
-        """The same, but it is raised there."""
+        """Switch to this greenlet as ``switch`` does, and raise an exception in it."""
         if isinstance(kind, type):
             error = value if isinstance(value, kind) else kind() if value is None else kind(value)
         else:
@@ -73,7 +87,7 @@ class greenlet:  # noqa: N801 (the package's name for it)
         return args[0] if len(args) == 1 else args
 
     def live(self) -> int:
-        """All of it, on its own stack; returns whose goes on then."""
+        """Run the greenlet to its end, and return the encoded number of the stack to resume next."""
         _Now.current, (args, kwargs), error = self, _Now.given, _Now.error
         result: Any = None
         try:
@@ -84,30 +98,30 @@ class greenlet:  # noqa: N801 (the package's name for it)
             result = self.run(*args, **kwargs)
         except GreenletExit as ending:
             result, error = ending, None
-        except BaseException as raised:  # noqa: BLE001 (its parent's)
+        except BaseException as raised:  # noqa: BLE001 (raised again in the parent)
             error = raised
         self.dead = True
         _Now.given, _Now.error = ((result,), {}), error
         return _next(_alive(self.parent))
 
 
-def _alive(one: greenlet) -> greenlet:
-    """It, or who has its place since it is dead."""
-    while one.dead:
-        one = one.parent
-    return one
+def _alive(candidate: greenlet) -> greenlet:
+    """Return the greenlet itself or, if it is dead, its nearest living ancestor."""
+    while candidate.dead:
+        candidate = candidate.parent
+    return candidate
 
 
-def _next(one: greenlet) -> int:
-    """Its stack's number, doubled; and one more for a new stack."""
-    if one.begun:
-        return one.number * 2
-    one.begun, _Now.begins = True, one
-    return one.number * 2 + 1
+def _next(target: greenlet) -> int:
+    """Encode a switch for ready.js: twice the stack's number, plus one if the stack must be created."""
+    if target.begun:
+        return target.number * 2
+    target.begun, _Now.begins = True, target
+    return target.number * 2 + 1
 
 
 class _Now:
-    """Who acts, and what the next one is given."""
+    """The running greenlet, and the values or exception that the next greenlet receives."""
 
     current: greenlet
     begins: greenlet
@@ -116,7 +130,7 @@ class _Now:
 
 
 def begin() -> int:
-    """What the browser calls on a new stack."""
+    """Run the greenlet that is about to start. The browser calls this on a new stack."""
     return _Now.begins.live()
 
 

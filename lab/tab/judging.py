@@ -1,4 +1,7 @@
-"""In the tab's worker, also where the browser switches no stacks: what needs no green threads."""
+"""This module runs the history checker and the model checker in the browser's web worker.
+
+Neither needs green threads, so they also work in browsers that cannot switch stacks.
+"""
 
 import sys
 from argparse import Namespace
@@ -13,7 +16,7 @@ from app.checker.timeline.__main__ import assessed_chapters
 
 
 def judge(history: str, timeline: str) -> int:
-    """What ``k8s-zk-template judge`` says of it, and its timeline."""
+    """Check a history with the default options. See ``judge_with_options``."""
     return judge_with_options(history, [], timeline)
 
 
@@ -40,7 +43,11 @@ def judge_with_options(history: str, options: Sequence[str], timeline: str) -> i
 
 
 def orders(timeline: str) -> int:
-    """Every order of events in a small world."""
+    """Model-check the protocols in small configurations. Return 0 if the result is "held", else 1.
+
+    Args:
+        timeline: The path to which the timeline is written.
+    """
     from proof import schedules
 
     return 0 if schedules.run(Namespace(steps=False, timeline=Path(timeline))) == "held" else 1

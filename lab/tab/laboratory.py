@@ -1,6 +1,9 @@
-"""In the tab's worker: the laboratory. Its requests come from the page's service worker (seam.js).
+"""This module runs the lab in the browser's web worker.
 
-A run is its seed and what came in, each before the same step of the hub: so a new worker plays it again.
+HTTP requests arrive from the page's service worker (seam.js).
+
+A run is fully determined by its seed and its inputs, each recorded with the hub step that it preceded. A
+new web worker can therefore replay the run.
 """
 
 import math
@@ -18,16 +21,27 @@ from pyodide.ffi import run_sync, to_js
 from lab.simulated import clock
 from lab.simulated.pace import PacedHub
 
-# After so much work without a pause the browser has a turn: else nothing could come.
+# Yield to the browser after _TURN_S of uninterrupted work, or no message could arrive. The page is told the
+# virtual time every _TELL_S.
 _TURN_S, _TELL_S = 0.015, 0.1
 _SETTINGS = {"MIN_NODES": "5", "MAX_UPLOAD_MIB": "32"}
 
 
 class TabHub(PacedHub):
-    """Outside are no sockets, but what the page says: another pace, or a request."""
+    """An eventlet hub whose inputs are messages from the page instead of sockets.
 
-    ask: Callable[[Any], object] = print  # until there is somebody
-    until_s = math.inf  # before this moment only the past is heard, and time goes as fast as it can
+    A message changes the pace, delivers a request, or reports that a client has disconnected.
+
+    Attributes:
+        ask: Called with each request. ``run`` sets it once the lab exists.
+        until_s: Until this virtual time, only recorded inputs are delivered and the simulation runs as
+            fast as it can. It is 0 afterwards.
+        past: The recorded inputs that have not been replayed yet.
+        gone: The numbers of the requests whose clients have disconnected.
+    """
+
+    ask: Callable[[Any], object] = print
+    until_s = math.inf
     _rested_s = 0.0
 
     def __init__(self) -> None:
@@ -35,43 +49,53 @@ class TabHub(PacedHub):
         self.past, self.gone = deque[Any](), set[int]()
 
     def wait(self, seconds: float | None = None) -> None:
+        """Deliver the recorded inputs that are due. After the replay, also wait at the current pace."""
         while self.past and self.past[0].step == self._agenda[0][1]:
             self._come(self.past.popleft())
         if self.until_s and self._agenda[0][0] >= self.until_s:
             self.until_s = 0.0
-            self.set_pace(self.pace)  # from now on
+            self.set_pace(self.pace)  # measure the pace from this point
         if not self.until_s:
             super().wait(seconds)
 
     def real_s(self) -> float:
+        """Return the browser's monotonic clock, in seconds."""
         return float(js.performance.now()) / 1000
 
     def rest(self, seconds: float | None) -> None:
+        """Yield to the browser for up to ``seconds``, or without a time limit if it is None."""
         run_sync(js.outside.rest(-1 if seconds is None else seconds * 1000))
         self._rested_s = self.real_s()
 
     def hear(self) -> None:
+        """Handle the page's new messages, and record all but changes of pace for replay."""
         if self.real_s() - self._rested_s > _TURN_S:
             self.rest(0)
-        for news in js.outside.take():
-            if hasattr(news, "pace"):
-                self.set_pace(news.pace)
+        for message in js.outside.take():
+            if hasattr(message, "pace"):
+                self.set_pace(message.pace)
             else:
-                news.now_s, news.step = self.now_s, self._agenda[0][1]
-                js.outside.keep(news)
-                self._come(news)
+                message.now_s, message.step = self.now_s, self._agenda[0][1]
+                js.outside.keep(message)
+                self._come(message)
 
-    def _come(self, news: Any) -> None:
-        """A request, or that nobody reads an answer any more."""
-        self.now_s, self.acting = news.now_s, None
-        if hasattr(news, "gone"):
-            self.gone.add(news.gone)
+    def _come(self, message: Any) -> None:
+        """Deliver a request, or the notice that a response has lost its reader."""
+        self.now_s, self.acting = message.now_s, None
+        if hasattr(message, "gone"):
+            self.gone.add(message.gone)
         else:
-            self.ask(news)
+            self.ask(message)
 
 
 def run(seed: int, past: Sequence[Any], until_s: float) -> None:
-    """Until the page ends its worker. What came in the ``past`` comes again, up to ``until_s``."""
+    """Run the lab until the page terminates the web worker.
+
+    Args:
+        seed: The seed of the simulation.
+        past: The recorded inputs of an earlier run, which are replayed.
+        until_s: The virtual time up to which the replay runs at full speed.
+    """
     clock.begin(seed, TabHub)
     hub: TabHub = hubs.get_hub()
     hub.past.extend(past)
@@ -82,10 +106,12 @@ def run(seed: int, past: Sequence[Any], until_s: float) -> None:
     def answer(request: Any) -> None:
         headers = [(name, value) for name, value in request.headers]
         try:
-            told = laboratory.ask(environ_of(request.method, request.path, headers, request.body.to_bytes()))
-            with told:
-                request.port.postMessage(to_js(["head", *told.head]))
-                for part in told:
+            response = laboratory.ask(
+                environ_of(request.method, request.path, headers, request.body.to_bytes())
+            )
+            with response:
+                request.port.postMessage(to_js(["head", *response.head]))
+                for part in response:
                     if request.number in hub.gone:
                         break
                     request.port.postMessage(to_js(["part", part]))

@@ -1,4 +1,7 @@
-"""Modules that no demo imports come when somebody asks for one: all of them at once."""
+"""This module loads the Python modules that no demo imports on demand.
+
+The first import of any such module downloads all of them.
+"""
 
 import importlib
 import json
@@ -11,11 +14,11 @@ from types import ModuleType
 import js
 from pyodide.ffi import run_sync
 
-LATE = Path("/late.json")  # the names of those that are not here yet (docs/generate/tab_site.py)
+LATE = Path("/late.json")  # lists the modules that are loaded on demand (docs/generate/tab_site.py)
 
 
 class Late:
-    """The last that Python asks where a module is."""
+    """An import finder of last resort, which downloads the remaining modules."""
 
     def __init__(self) -> None:
         self._names = set(json.loads(LATE.read_text(encoding="utf-8")))
@@ -23,6 +26,7 @@ class Late:
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
+        """Download the remaining modules if ``name`` is one of them, and return its spec, or else None."""
         if name not in self._names:
             return None
         self._names = set()
@@ -32,4 +36,5 @@ class Late:
 
 
 def begin() -> None:
+    """Install the finder at the end of ``sys.meta_path``."""
     sys.meta_path.append(Late())
