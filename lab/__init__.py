@@ -1,8 +1,10 @@
-"""One machine as a laboratory: a real ZooKeeper ensemble whose servers can be killed, paused and cut off.
+"""This package runs a ZooKeeper ensemble and workers on one machine. Servers can be killed, paused and
+partitioned.
 
-The process that owns the ensemble (the supervisor) is never the one that uses it: demos and tests run
-eventlet, and a Docker SDK call or a wait for a process would freeze every green thread of theirs. They ask
-the supervisor through a Unix socket instead (`lab/backends.py`; the asking side is `app/demo/servers.py`).
+The process that owns the ensemble is called the supervisor. It is never the process that uses the
+ensemble, because demos and tests run under eventlet, where a Docker SDK call or a wait for a process would
+block every green thread. They send commands to the supervisor through a Unix socket. The server side of
+that socket is in `lab/backends.py`, and the client side is in `app/demo/servers.py`.
 
-`lab/simulated` has servers in virtual time, in the process that uses them.
+`lab/simulated` provides simulated servers, which run in virtual time inside the process that uses them.
 """

@@ -1,4 +1,7 @@
-"""Every command of the project, by the names that make has: ``python -m lab NAME``."""
+"""This module is the command line, ``python -m lab NAME``. The commands are named like the make targets.
+
+The docstring of each command function is printed as its help text.
+"""
 
 import argparse
 import json
@@ -13,7 +16,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NoReturn
 
-if __name__ == "__main__":  # until signals are noted: the imports take a second
+if __name__ == "__main__":  # the imports take a second, and Interrupts is not installed yet
     signal.signal(signal.SIGINT, lambda number, frame: os._exit(128 + number))
 
 from app.place import INSTALLED, installed
@@ -31,7 +34,8 @@ from lab.weeks import TOP, lessons
 from lab.workers import WorkersError
 
 Command = Callable[[argparse.Namespace, Interrupts], int]
-# Commands of other packages, which this one never imports: module, its first words, and what it does.
+# Commands of other packages, which are run without a static import: the module with its first arguments,
+# and the help text.
 ELSEWHERE = {
     "homework": (["homework"], "grade your answer to an assignment, or a class's (collect FOLDER)"),
     "judge": (["app.checker"], "what a history kept: yours, or Jepsen's, Maelstrom's, Porcupine's (FILE)"),
@@ -48,18 +52,25 @@ ELSEWHERE = {
 
 
 def main(argv: Sequence[str]) -> int:
+    """Run the command that ``argv`` names, and return its exit status.
+
+    Args:
+        argv: The command-line arguments, without the program name.
+    """
     if Path(sys.argv[0]).stem == INSTALLED and Path.cwd() != TOP:
-        os.environ["LAB_INSTALLED"] = "1"  # also from a clone (`pip install -e .`): its Makefile isn't here
+        os.environ["LAB_INSTALLED"] = "1"  # also for `pip install -e .`: the Makefile is in another folder
     if argv and argv[0] in ELSEWHERE:
         (module, *words), _ = ELSEWHERE[argv[0]]
-        typed = {"PROGRAM": f"{_program()} {argv[0]}"}  # --help and refusals begin with it
+        module_globals = {"PROGRAM": f"{_program()} {argv[0]}"}  # shown in --help and in usage errors
         sys.argv = [module, *words, *argv[1:]]
-        signal.signal(signal.SIGINT, signal.default_int_handler)  # which they count on
-        runpy.run_module(module, typed, run_name="__main__", alter_sys=True)
-        return 0  # it has ended the process itself, unless all is well
-    asked = {"-h", "--help"} & {*argv[2:]} if argv[:1] == ["demo"] else set()  # of that demo, not of us
-    arguments, rest = _parser().parse_known_args([word for word in expanded(argv) if word not in asked])
-    arguments.rest = [*rest, *asked]
+        signal.signal(signal.SIGINT, signal.default_int_handler)  # these commands expect KeyboardInterrupt
+        runpy.run_module(module, module_globals, run_name="__main__", alter_sys=True)
+        return 0  # on failure, the module has already exited
+    help_flags = (
+        {"-h", "--help"} & {*argv[2:]} if argv[:1] == ["demo"] else set()
+    )  # left to the demo's own parser
+    arguments, rest = _parser().parse_known_args([word for word in expanded(argv) if word not in help_flags])
+    arguments.rest = [*rest, *help_flags]
     if rest and arguments.command is not demo:
         _parser().error(f"unrecognized arguments: {' '.join(rest)}")
     with Interrupts() as interrupts:
@@ -74,7 +85,7 @@ def main(argv: Sequence[str]) -> int:
 
 
 def expanded(argv: Sequence[str]) -> Sequence[str]:
-    """`make lab` has a name of its own here, too."""
+    """Return the arguments with the alias ``lab``, as in `make lab`, expanded to ``up --restart``."""
     return ["up", "--restart", *argv[1:]] if argv[:1] == ["lab"] else argv
 
 
@@ -83,10 +94,10 @@ def run(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     command = arguments.argv[1:] if arguments.argv[:1] == ["--"] else arguments.argv
     if not command:
         _parser().error(f"run what? {_program()} run -- COMMAND...")
-    if shutil.which(command[0]) is None:  # it fails at once, before servers start for it
+    if shutil.which(command[0]) is None:  # fail before any servers are started
         return interrupts.run(command, os.environ)
-    with environment(arguments, interrupts) as surroundings:
-        return interrupts.run(command, surroundings)
+    with environment(arguments, interrupts) as variables:
+        return interrupts.run(command, variables)
 
 
 def servers(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
@@ -94,10 +105,10 @@ def servers(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     if arguments.until_stdin_closes:
         interrupts.end_with_stdin()
     with laboratory(arguments, interrupts) as ensemble:
-        whole = {"zk_hosts": ensemble.hosts, "control": ensemble.control, "backend": ensemble.backend}
+        summary = {"zk_hosts": ensemble.hosts, "control": ensemble.control, "backend": ensemble.backend}
         rows = [server.row() for server in ensemble.servers]
         as_shell = f"export ZK_HOSTS={ensemble.hosts} LAB_CONTROL={ensemble.control}  # until Ctrl-C here"
-        print(json.dumps({**whole, "servers": rows}) if arguments.json else as_shell, flush=True)
+        print(json.dumps({**summary, "servers": rows}) if arguments.json else as_shell, flush=True)
         with suppress(Interrupted):
             while True:
                 interrupts.sleep(3600)
@@ -107,10 +118,10 @@ def servers(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
 def up(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """start an ensemble and workers, print where the page is, keep them until a signal ends them"""
     if arguments.week:
-        os.chdir(arguments.week)  # where workers look for another lesson
+        os.chdir(arguments.week)  # workers look for the lesson in the current folder
     if arguments.simulated:
-        whole = f"{arguments.workers} workers and their servers in one process"
-        print_to_stderr(f"simulated, as asked for: {whole}")
+        description = f"{arguments.workers} workers and their servers in one process"
+        print_to_stderr(f"simulated, as asked for: {description}")
     elif given_hosts():
         return cluster.run(None, arguments, interrupts)
     else:
@@ -142,12 +153,12 @@ def _week(name: str) -> Path:
 
 
 def _program() -> str:
-    """As it can be typed."""
+    """Return the program name as the user must type it."""
     return installed() if Path(sys.argv[0]).stem == INSTALLED else "python -m lab"
 
 
 class _Version(argparse.Action):
-    """It stands in a file that a copy of the code may lack."""
+    """The --version option. It reads pyproject.toml only when used, because a copy may lack that file."""
 
     def __call__(self, parser: argparse.ArgumentParser, *_: Any) -> NoReturn:
         project = (TOP / "pyproject.toml").read_text(encoding="utf-8")
@@ -157,7 +168,7 @@ class _Version(argparse.Action):
 
 
 def _parser() -> argparse.ArgumentParser:
-    others = [f"  {name:<14}{does}" for name, (_, does) in ELSEWHERE.items()]
+    others = [f"  {name:<14}{summary}" for name, (_, summary) in ELSEWHERE.items()]
     parser = Parser(
         prog=_program(),
         description="One machine as a laboratory.",
@@ -181,30 +192,42 @@ def _parser() -> argparse.ArgumentParser:
         return sub
 
     add(check, on_servers=False)
-    ups = add(up)
-    ups.add_argument("--workers", type=int, choices=range(1, 21), default=5, metavar="N", help="1 to 20 (5)")
-    ups.add_argument("--restart", action="store_true", help="start a worker that has ended again")
-    ups.add_argument("--week", type=_week, metavar="NAME", help="the lesson has another week's steps, too")
-    ups.add_argument("--simulated", action="store_true", help="in one process, also where there are servers")
-    ups.add_argument("--json", action="store_true", help="say what runs where as one line of JSON")
+    up_parser = add(up)
+    up_parser.add_argument(
+        "--workers", type=int, choices=range(1, 21), default=5, metavar="N", help="1 to 20 (5)"
+    )
+    up_parser.add_argument("--restart", action="store_true", help="start a worker that has ended again")
+    up_parser.add_argument(
+        "--week", type=_week, metavar="NAME", help="the lesson has another week's steps, too"
+    )
+    up_parser.add_argument(
+        "--simulated", action="store_true", help="in one process, also where there are servers"
+    )
+    up_parser.add_argument("--json", action="store_true", help="say what runs where as one line of JSON")
     add(run).add_argument("argv", nargs=argparse.REMAINDER, metavar="-- COMMAND...")
-    lists = add(servers)
-    lists.add_argument("--json", action="store_true", help="say where it is as one line of JSON")
-    lists.add_argument("--until-stdin-closes", action="store_true", help="end when standard input does, too")
-    demos = add(
+    servers_parser = add(servers)
+    servers_parser.add_argument("--json", action="store_true", help="say where it is as one line of JSON")
+    servers_parser.add_argument(
+        "--until-stdin-closes", action="store_true", help="end when standard input does, too"
+    )
+    demo_parser = add(
         demo,
         f"Arguments: any of {', '.join(DEMOS)}, then options, which go to every demo: "
         f"{_program()} demo hard --help lists them.",
     )
-    demos.add_argument("--simulated", action="store_true", help="on no servers, also where there are some")
+    demo_parser.add_argument(
+        "--simulated", action="store_true", help="on no servers, also where there are some"
+    )
     on_kubernetes = [add(command, on_servers=False) for command in (deploy, undeploy, page)]
     for sub in on_kubernetes:
         context = context_of(os.environ)
         sub.add_argument("--context", default=context, metavar="NAME", help=f"which cluster ({context})")
-    deploys, _, pages = on_kubernetes
-    deploys.add_argument("--small", action="store_true", help="one ZooKeeper server, for a laptop with 8 GB")
-    deploys.add_argument("--memory", type=int, metavar="MIB", help="for a new minikube cluster (4096)")
-    for sub in (ups, pages):
+    deploy_parser, _, page_parser = on_kubernetes
+    deploy_parser.add_argument(
+        "--small", action="store_true", help="one ZooKeeper server, for a laptop with 8 GB"
+    )
+    deploy_parser.add_argument("--memory", type=int, metavar="MIB", help="for a new minikube cluster (4096)")
+    for sub in (up_parser, page_parser):
         sub.add_argument("--port", type=_port, default=PAGE_PORT, help="or the next free one (%(default)s)")
         sub.add_argument("--share", action="store_true", help="let others of this network see the page, too")
     return parser

@@ -1,4 +1,8 @@
-"""Where ZooKeeper comes from: ZK_HOSTS, else a Docker engine, else Java; and the socket that controls it."""
+"""This module chooses where ZooKeeper comes from, and serves the socket that controls the ensemble.
+
+ZK_HOSTS is used if it is set. Otherwise the servers are started on a Docker engine or, failing that, as
+Java processes.
+"""
 
 import argparse
 import json
@@ -24,7 +28,7 @@ Found = TypeVar("Found")
 
 
 def _docker() -> ModuleType:
-    """Its backend, imported late: the demos alone can do without the package that it needs."""
+    """Import the Docker backend late, because the demos can run without the Docker SDK."""
     try:
         from lab import docker_engine
     except ModuleNotFoundError as exc:
@@ -50,20 +54,25 @@ UNREACHABLE = 3
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    """--servers and --backend."""
+    """Add the options --servers and --backend to a parser."""
     parser.add_argument("--servers", type=int, choices=range(1, 8), default=3, metavar="N", help="1 to 7 (3)")
     parser.add_argument("--backend", choices=("auto", *BACKENDS), default="auto")
 
 
 def given_hosts() -> str | None:
-    """The ZooKeeper that ZK_HOSTS names, and a line that says so; None: it names none."""
+    """Return the value of ZK_HOSTS and tell the user that it is used. Return None if it is unset or empty."""
     if hosts := os.environ.get("ZK_HOSTS"):
         print_to_stderr(f"using the ZooKeeper that ZK_HOSTS names: {hosts}")
     return hosts or None
 
 
 def status_of(interrupts: Interrupts, action: Callable[[], int]) -> int:
-    """What ``action`` returns; or the status of the signal, or of the servers' trouble, that ended it."""
+    """Call ``action`` and return an exit status.
+
+    Returns:
+        The result of ``action``, or 128 + n if signal n interrupted it, or UNREACHABLE if it raised
+            EnsembleError. In the last case the error is printed.
+    """
     try:
         return action()
     except Interrupted as exc:
@@ -77,7 +86,14 @@ def status_of(interrupts: Interrupts, action: Callable[[], int]) -> int:
 
 @contextmanager
 def environment(arguments: argparse.Namespace, interrupts: Interrupts) -> Iterator[dict[str, str]]:
-    """What leads a command to ZooKeeper: ZK_HOSTS as it is, or an ensemble of its own."""
+    """Yield the environment variables that connect a command to ZooKeeper.
+
+    If ZK_HOSTS is not set, an ensemble is started for the duration of the with statement.
+
+    Args:
+        arguments: The parsed options of :func:`add_options`.
+        interrupts: Ends the wait for the servers when a signal arrives.
+    """
     if given_hosts():
         yield dict(os.environ)
         return
@@ -87,7 +103,17 @@ def environment(arguments: argparse.Namespace, interrupts: Interrupts) -> Iterat
 
 @contextmanager
 def if_there(servers: AbstractContextManager[Found], arguments: argparse.Namespace) -> Iterator[Found | None]:
-    """What leads to them; None, which is said, if this machine has none, and any would have done."""
+    """Enter ``servers`` and yield its value, or yield None if this machine cannot run ZooKeeper.
+
+    In the second case the user is told that the servers will be simulated.
+
+    Args:
+        servers: A context manager that starts servers, such as :func:`laboratory`.
+        arguments: The parsed options of :func:`add_options`.
+
+    Raises:
+        UnavailableError: The user chose a specific backend, and it is not available.
+    """
     with ExitStack() as stack:
         try:
             found = stack.enter_context(servers)
@@ -101,10 +127,17 @@ def if_there(servers: AbstractContextManager[Found], arguments: argparse.Namespa
 
 @contextmanager
 def laboratory(arguments: argparse.Namespace, interrupts: Interrupts) -> Iterator[Ensemble]:
-    """An ensemble that can be controlled. No signal can cut the way out short: see lab/interrupts.py."""
-    with GuardedDirectory() as den:
+    """Start an ensemble with a control socket, yield it, and remove both afterwards.
+
+    A signal cannot interrupt the clean-up (see lab/interrupts.py).
+
+    Args:
+        arguments: The parsed options of :func:`add_options`.
+        interrupts: Ends the wait for the servers when a signal arrives.
+    """
+    with GuardedDirectory() as workdir:
         ensemble = start_ensemble(arguments.servers, arguments.backend, sleep=interrupts.sleep)
-        ensemble.control = str(den.path / "control.sock")
+        ensemble.control = str(workdir.path / "control.sock")
         try:
             with control_socket(ensemble, Path(ensemble.control)):
                 yield ensemble
@@ -115,7 +148,17 @@ def laboratory(arguments: argparse.Namespace, interrupts: Interrupts) -> Iterato
 def start_ensemble(
     servers: int = 3, backend: str = "auto", say: Say = print_to_stderr, sleep: Sleep = time.sleep
 ) -> Ensemble:
-    """Start an ensemble on the first backend that works, or say in one line why none does."""
+    """Start an ensemble on the first backend that works, and return it.
+
+    Args:
+        servers: The number of servers.
+        backend: A key of BACKENDS, or "auto" to try each in turn.
+        say: Prints a line for the user.
+        sleep: Called while waiting, so that a signal can stop the wait.
+
+    Raises:
+        UnavailableError: No backend works. The one-line message gives the reason for each.
+    """
     noun = f"{NUMBERS.get(servers, servers)} ZooKeeper {'server' if servers == 1 else 'servers'}"
     say(f"starting {noun}")
     reasons: list[str] = []
@@ -125,7 +168,7 @@ def start_ensemble(
         except (EnsembleError, OSError) as exc:
             reasons.append(f"{name}: {exc}")
             continue
-        # What, not why: that matters where no way works, and to who asks `look`.
+        # Shorten the reasons. The full text is shown if no backend works, and by `make check`.
         instead = "".join(f" ({': '.join(reason.split(': ')[:2])})" for reason in reasons)
         say(f"{noun} in {ensemble.place} on {ensemble.hosts}{instead}")
         return ensemble
@@ -133,9 +176,10 @@ def start_ensemble(
 
 
 class _Control(socketserver.StreamRequestHandler):
-    """Carries out the requests of those who use the ensemble. Orders wait for one another, questions don't.
+    """Handles one connection to the control socket.
 
-    One JSON request a line, one JSON reply a line:
+    Commands that change a server run one at a time. Queries do not wait for them. Each request and each
+    reply is one line of JSON:
 
         {"do": "kill", "server": 2}     ->  {"ok": true, "result": null}
         {"do": "leader"}                ->  {"ok": true, "result": 3}
@@ -147,7 +191,7 @@ class _Control(socketserver.StreamRequestHandler):
     ensemble: Ensemble
 
     def handle(self) -> None:
-        with suppress(OSError):  # the client went away, or fell silent
+        with suppress(OSError):  # the client disconnected or timed out
             while line := self.rfile.readline(LONGEST_REQUEST):
                 self.wfile.write(json.dumps(self._reply(line)).encode() + b"\n")
 
@@ -164,15 +208,17 @@ class _Control(socketserver.StreamRequestHandler):
 
     def _carry_out(self, verb: str, index: int) -> Any:
         ensemble = self.ensemble
-        of_all: dict[str, Callable[[], Any]] = {
+        ensemble_commands: dict[str, Callable[[], Any]] = {
             "status": lambda: [{**server.row(), "mode": server.mode()} for server in ensemble.servers],
             "leader": lambda: leader.index if (leader := ensemble.leader()) else None,
             "mend": ensemble.mend,
         }
-        if verb in of_all:
-            return of_all[verb]()
+        if verb in ensemble_commands:
+            return ensemble_commands[verb]()
         if verb not in (*ORDERS, "log"):
-            raise EnsembleError(f"there is no {verb!r}, there are {', '.join((*of_all, *ORDERS, 'log'))}")
+            raise EnsembleError(
+                f"there is no {verb!r}, there are {', '.join((*ensemble_commands, *ORDERS, 'log'))}"
+            )
         server = ensemble.server(index)
         if verb == "log":
             return server.log_tail(LOG_LINES)
@@ -183,11 +229,11 @@ class _Control(socketserver.StreamRequestHandler):
 
 @contextmanager
 def control_socket(ensemble: Ensemble, path: Path) -> Iterator[None]:
-    """Offer the ensemble's control at this Unix socket for the length of a with statement."""
+    """Serve control requests for the ensemble on the Unix socket ``path`` during a with statement."""
 
-    class Socket(socketserver.ThreadingUnixStreamServer):  # here, since Windows has none
+    class Socket(socketserver.ThreadingUnixStreamServer):  # defined late: Windows lacks the base class
         daemon_threads = True
-        block_on_close = False  # a mend in progress ends with the ensemble, not before
+        block_on_close = False  # a running "mend" request ends only when the ensemble closes
 
     with Socket(str(path), type("Control", (_Control,), {"ensemble": ensemble})) as listener:
         thread = threading.Thread(target=listener.serve_forever, kwargs={"poll_interval": 0.1}, daemon=True)

@@ -1,7 +1,7 @@
-"""`make check`: is this machine ready for the class? Each line is right, or says what would help.
+"""This module implements `make check`, which reports whether this machine is ready for the class.
 
-It looks at this machine alone, and starts, pulls and installs nothing. ``make deploy`` looks at
-Docker in the same way when it fails.
+Each line of output either says "ok" or gives a remedy. The checks inspect only this machine, and do not
+start, pull or install anything. ``make deploy`` runs the same Docker check when it fails.
 """
 
 from __future__ import annotations
@@ -33,7 +33,13 @@ DOCKER = "https://docs.docker.com/get-started/get-docker"
 
 @dataclass(frozen=True)
 class Look:
-    """What was looked at, and what is there; ``remedy``: what would help, empty where all is well."""
+    """The result of one check.
+
+    Attributes:
+        what: The subject of the check, such as "Docker".
+        words: What the check found.
+        remedy: What the user should do. Empty if the check passed.
+    """
 
     what: str
     words: str
@@ -41,11 +47,16 @@ class Look:
 
 
 def main(argv: list[str]) -> int:
-    """0: all is right; 1: something would help. Given nothing, it looks at this Python."""
+    """Run and print all checks. Return 0 if all passed, and 1 otherwise.
+
+    Args:
+        argv: The path of the virtual environment to check. If the list is empty, the running Python is
+            checked.
+    """
     venv = Path(argv[0]) if argv else None
-    looks = (python, lambda: packages(venv), zookeeper, port, docker, minikube, kubectl)
+    checks = (python, lambda: packages(venv), zookeeper, port, docker, minikube, kubectl)
     try:
-        remedies = [told(look()) for look in looks]
+        remedies = [told(check()) for check in checks]
     except BrokenPipeError:  # as in `make check | head -2`
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
@@ -53,7 +64,7 @@ def main(argv: list[str]) -> int:
 
 
 def told(line: Look) -> str:
-    """Print it; returns its remedy."""
+    """Print the result of a check, and return its remedy."""
     mark, remedy = ("help", f": {line.remedy}") if line.remedy else ("ok", "")
     print(f"{mark:<5}{line.what:<10}{line.words}{remedy}", flush=True)
     return line.remedy
@@ -74,18 +85,23 @@ def explain_failure(error: ClusterError) -> str:
 
 
 def python() -> Look:
+    """Report the version and the path of the running Python."""
     return Look("Python", f"{platform.python_version()}, {sys.executable}")
 
 
 def packages(venv: Path | None) -> Look:
-    """For the demos; and for the worker, which needs more."""
+    """Check that the packages of the demos and of the worker are installed.
+
+    Args:
+        venv: The virtual environment to check, or None for the running Python.
+    """
     if venv is not None:
         if prepare.is_fit(venv, "all"):
             return Look("packages", f"all are in {venv}")
         demos = f"only those of the demos are in {venv}"
-        there = demos if prepare.is_fit(venv, "demo") else "not yet installed"
-        return Look("packages", there, f"{command('setup')} needs the network, so best before the class")
-    from app import WORKER  # late: where make looks first, app's own beginning may not run
+        finding = demos if prepare.is_fit(venv, "demo") else "not yet installed"
+        return Look("packages", finding, f"{command('setup')} needs the network, so best before the class")
+    from app import WORKER  # imported late: `make check` may run with a stub of the app package
 
     if missing := [name for name in (*WORKER, "docker", "httpx") if find_spec(name) is None]:
         return Look("packages", f"the worker lacks {', '.join(missing)}", packages_remedy("setup"))
@@ -93,39 +109,45 @@ def packages(venv: Path | None) -> Look:
 
 
 def zookeeper() -> Look:
-    """Where a demo's servers come from: the first way that works is taken."""
+    """Check where a demo would get its servers: from ZK_HOSTS, or from the first backend that works."""
     if hosts := os.environ.get("ZK_HOSTS"):
-        silent = "" if answers(hosts) else "nothing answers there; unset ZK_HOSTS"
-        return Look("ZooKeeper", f"the one that ZK_HOSTS names, {hosts}", silent)
+        remedy = "" if answers(hosts) else "nothing answers there; unset ZK_HOSTS"
+        return Look("ZooKeeper", f"the one that ZK_HOSTS names, {hosts}", remedy)
     if not IS_POSIX:
         return Look("ZooKeeper", NO_SERVERS, IN_WSL)
-    ways = []
+    reasons = []
     for backend, find in LOOKS.items():
         try:
-            # `make demo` brings the package that asks an engine: until then the command does.
-            asks = backend != "docker" or find_spec("docker") is not None
-            return Look("ZooKeeper", find() if asks else engine())
+            # `make demo` installs the Docker SDK. Until then, use the docker command.
+            can_probe = backend != "docker" or find_spec("docker") is not None
+            return Look("ZooKeeper", find() if can_probe else engine())
         except EnsembleError as reason:
-            ways.append(f"{backend}: {reason}")
-    return Look("ZooKeeper", NO_SERVERS, "; or ".join(ways))
+            reasons.append(f"{backend}: {reason}")
+    return Look("ZooKeeper", NO_SERVERS, "; or ".join(reasons))
 
 
 def engine() -> str:
-    """Raises EnsembleError where none answers."""
+    """Describe the Docker engine without using the Docker SDK. Raise EnsembleError if none responds."""
     if (found := docker()).remedy:
         raise EnsembleError(f"{found.words}: {found.remedy}")
     return "a Docker engine"
 
 
 def answers(hosts: str) -> bool:
-    """Whether one of these servers does, in time; a name that is still looked up then is left to itself."""
-    heard: list[SrvrReply] = []
+    """Return whether any server in the connection string ``hosts`` responds within ANSWER_S.
+
+    The queries run in daemon threads, so a slow DNS lookup is abandoned.
+    """
+    replies: list[SrvrReply] = []
     for server in hosts.replace(" ", "").split(","):
-        Thread(target=lambda at=server: heard.append(ask(at, ANSWER_S)), daemon=True).start()
-    return Interrupts().until(lambda: any(one.mode or "whitelist" in one.said for one in heard), ANSWER_S)
+        Thread(target=lambda at=server: replies.append(ask(at, ANSWER_S)), daemon=True).start()
+    return Interrupts().until(
+        lambda: any(reply.mode or "whitelist" in reply.said for reply in replies), ANSWER_S
+    )
 
 
 def port() -> Look:
+    """Report whether the default port of the web UI is free."""
     try:
         for listener in listeners(PAGE_PORT):
             listener.close()
@@ -135,24 +157,28 @@ def port() -> Look:
 
 
 def docker() -> Look:
-    said = asked("docker", "version", "--format", "{{.Server.Version}}")
-    if isinstance(said, str):
+    """Check that Docker is installed, and that its engine responds to this user."""
+    result = asked("docker", "version", "--format", "{{.Server.Version}}")
+    if isinstance(result, str):
         return Look("Docker", "not installed", DOCKER)
-    if said.status != 0 and "permission denied" in said.last_line:
+    if result.status != 0 and "permission denied" in result.last_line:
         remedy = "sudo usermod -aG docker $USER, then log in again"
         return Look("Docker", "this user may not use its engine", remedy)
-    if said.status != 0:
-        return Look("Docker", f"no engine answers ({said.last_line})", "start Docker")
-    return Look("Docker", f"engine {said.output.strip()}")
+    if result.status != 0:
+        return Look("Docker", f"no engine answers ({result.last_line})", "start Docker")
+    return Look("Docker", f"engine {result.output.strip()}")
 
 
 def minikube() -> Look:
-    """The profile, if there is one, with its runtime: the notes' `docker-env` needs Docker's."""
-    said = asked("minikube", "profile", "list", "--output=json")
-    if isinstance(said, str):
-        return Look("minikube", "not installed", said)
+    """Check minikube, and the state and container runtime of its profile, if there is one.
+
+    The `docker-env` command in the course notes needs the Docker runtime.
+    """
+    result = asked("minikube", "profile", "list", "--output=json")
+    if isinstance(result, str):
+        return Look("minikube", "not installed", result)
     profile = context_of(os.environ)
-    runtime, state = profile_of(profile, said.output)
+    runtime, state = profile_of(profile, result.output)
     if runtime is None:
         early = "best at home: Docker Hub limits the pulls of a room's one address"
         return Look("minikube", f"installed, not yet started: {command('deploy')} does that, {early}")
@@ -175,9 +201,14 @@ def minikube() -> Look:
 
 
 def profile_of(name: str, listed: str) -> tuple[str | None, str]:
-    """Runtime and state in what `minikube profile list` says; without the profile, None."""
+    """Return the container runtime and the status of a profile, or (None, "") if it is not listed.
+
+    Args:
+        name: The profile's name.
+        listed: The JSON output of `minikube profile list`.
+    """
     try:
-        profile = {one["Name"]: one for one in json.loads(listed)["valid"]}[name]
+        profile = {entry["Name"]: entry for entry in json.loads(listed)["valid"]}[name]
         runtime = profile["Config"]["KubernetesConfig"]["ContainerRuntime"]
         return str(runtime) or "docker", str(profile["Status"])
     except (ValueError, LookupError, TypeError):
@@ -185,12 +216,15 @@ def profile_of(name: str, listed: str) -> tuple[str | None, str]:
 
 
 def kubectl() -> Look:
-    said = asked("kubectl", "version", "--client", "--output=json")
-    return Look("kubectl", "not installed", said) if isinstance(said, str) else Look("kubectl", "installed")
+    """Check that kubectl is installed."""
+    result = asked("kubectl", "version", "--client", "--output=json")
+    return (
+        Look("kubectl", "not installed", result) if isinstance(result, str) else Look("kubectl", "installed")
+    )
 
 
 def asked(*words: str) -> Said | str:
-    """What a tool says; or where to get it."""
+    """Run a tool and return its result. If it is not installed, return a string that says where to get it."""
     try:
         return run(words, Interrupts())
     except ClusterError as error:

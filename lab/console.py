@@ -1,4 +1,7 @@
-"""What the commands print, and how they refuse options: in one line, before anything is started."""
+"""This module has the console output that the commands share, and re-exports their argument parser.
+
+The parser rejects a bad option with a one-line message, before anything is started.
+"""
 
 import shutil
 import sys
@@ -9,6 +12,11 @@ BAD_USAGE = 2
 
 
 def print_to_stderr(line: str, *, after_a_rule: bool = False) -> None:
-    """One line; ``after_a_rule``: what follows is something new."""
+    """Print one line to standard error, with the prefix "lab:".
+
+    Args:
+        line: The text, without a newline.
+        after_a_rule: Whether to draw a horizontal rule first, to mark a new section.
+    """
     rule = f"\n{'─' * min(80, shutil.get_terminal_size().columns)}\n" if after_a_rule else ""
     print(f"{rule}lab: {line}", file=sys.stderr, flush=True)

@@ -1,4 +1,7 @@
-"""`lab demo`: the demos, or those named, on one ensemble; simulated where there is none."""
+"""This module implements `lab demo`, which runs all demos, or the named ones, on one ensemble.
+
+The ensemble is simulated if no real one is available.
+"""
 
 import argparse
 import os
@@ -29,51 +32,53 @@ def demo(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """run the demos, or those named, one after another on one ensemble; the worst status is ours"""
     parser = Parser(prog="lab demo")
     names = list(takewhile(lambda word: not word.startswith("-"), arguments.rest))
-    given = arguments.rest[len(names) :]
+    options = arguments.rest[len(names) :]
     demos: dict[str, str | Path] = {**scripts(), **DEMOS}
     if unknown := [name for name in names if name not in demos]:
         others = f"there are {', '.join([*DEMOS, *sorted(demos.keys() - DEMOS)])}"
         parser.error(f"there is no demo {unknown[0]!r}, {others}; demo_{unknown[0]}.py would be one")
-    if late := [word for word in given if word in demos]:
-        parser.error(f"demos come before options: {command('demo', late[0])}")
+    if misplaced := [word for word in options if word in demos]:
+        parser.error(f"demos come before options: {command('demo', misplaced[0])}")
     for name in names or DEMOS:
-        if given or name not in DEMOS:
-            _look_at(TOP / demos[name], given)
+        if options or name not in DEMOS:
+            _look_at(TOP / demos[name], options)
     statuses: dict[str, int] = {}
     real = if_there(environment(arguments, interrupts), arguments)
     with nullcontext() if arguments.simulated else real as servers:
-        surroundings, more = servers or dict(os.environ), [] if servers else ["--simulated"]
+        variables, extra_options = servers or dict(os.environ), [] if servers else ["--simulated"]
         for name in names or DEMOS:
             print_to_stderr(f"demo {name}: {CLAIMS.get(name, demos[name])}", after_a_rule=True)
             script = TOP / demos[name]
-            # It imports app, wherever it stands, and what stands beside it.
-            places = (str(TOP), str(script.parent), os.environ.get("PYTHONPATH"))
-            surroundings["PYTHONPATH"] = os.pathsep.join(filter(None, places))
-            statuses[name] = interrupts.run([sys.executable, str(script), *given, *more], surroundings)
+            # The script must be able to import app from any folder, and the modules next to it.
+            import_paths = (str(TOP), str(script.parent), os.environ.get("PYTHONPATH"))
+            variables["PYTHONPATH"] = os.pathsep.join(filter(None, import_paths))
+            statuses[name] = interrupts.run(
+                [sys.executable, str(script), *options, *extra_options], variables
+            )
             if interrupts.signum is not None:
                 raise Interrupted(interrupts.signum)
     if len(statuses) > 1:
-        _sum_up(statuses, stepped="--step" in given)
+        _sum_up(statuses, stepped="--step" in options)
     return next((status for status in WORST_FIRST if status in statuses.values()), max(statuses.values()))
 
 
-def _look_at(script: Path, given: list[str]) -> None:
-    """A demo refuses a wrong option itself, and says what it lacks, before servers start for it."""
-    if "__main__" not in script.read_text(encoding="utf-8", errors="replace"):  # it would play at once
+def _look_at(script: Path, options: list[str]) -> None:
+    """Let a demo reject bad options and report missing requirements before servers are started for it."""
+    if "__main__" not in script.read_text(encoding="utf-8", errors="replace"):  # loading it would run it
         return
     sys.excepthook = no_verdict
     sys.path.insert(0, str(script.parent))
     try:
-        if own := runpy.run_path(str(script)).get("DEMO"):
-            if not is_clone():  # where no script of ours can be typed
-                own = replace(own, program=command("demo", own.name))
-            own.options(given)
+        if definition := runpy.run_path(str(script)).get("DEMO"):
+            if not is_clone():  # an installed package has no script that the user could run
+                definition = replace(definition, program=command("demo", definition.name))
+            definition.options(options)
     finally:
         sys.path.remove(str(script.parent))
 
 
 def _sum_up(statuses: dict[str, int], *, stepped: bool) -> None:
-    """One line for each demo, and how to see them in peace."""
+    """Print one result line for each demo, and the command that runs the demos step by step."""
     print_to_stderr("what was promised:", after_a_rule=True)
     for name, status in statuses.items():
         verdict = VERDICTS.get(status, f"status {status}")

@@ -1,4 +1,4 @@
-"""What an ensemble is, wherever its servers run: `Server`, `Ensemble`, and the question to a server."""
+"""This module defines `Server` and `Ensemble`, which all backends share, and the `srvr` status query."""
 
 import random
 import signal
@@ -19,7 +19,7 @@ Say = Callable[[str], None]
 CONFIGURATION = (
     # Short ticks, so that sessions of two seconds are allowed (the least is two ticks) ...
     "tickTime=250",
-    # ... and limits counted in ticks that forgive a busy two-core machine: ten seconds to join, three to lag.
+    # ... and limits that tolerate a busy two-core machine: ten seconds to join, three seconds of lag.
     "initLimit=40",
     "syncLimit=12",
     "maxSessionTimeout=40000",
@@ -29,14 +29,14 @@ CONFIGURATION = (
     "4lw.commands.whitelist=srvr",
 )
 
-# Small and quick to start: three of these share a laptop with a browser. The heap grows only when it must: a
-# server keeps its last 500 transactions in memory, and sixty of a mebibyte each had killed one with 160 MiB,
-# for good, since it reads them again when it starts.
-# A server that has been alone for long asks its peers less and less often, up to once a minute: too long
-# for a lesson, so at most a second.
-# A server that returns is sent the leader's whole state. The quicker way, the transactions that it lacks, has
-# lost some in ZooKeeper 3.8 and 3.9 when servers were killed (ZOOKEEPER-2846, -4646, -4785): seen here as
-# servers that answer differently, and say "Digests are not matching" in their logs.
+# The JVM is small and starts fast, because three servers share a laptop with a browser. The heap can grow to
+# 512 MiB, because a server keeps its last 500 transactions in memory. Sixty transactions of 1 MiB crash a
+# server with 160 MiB permanently, because it reads them again at every start.
+# An isolated server contacts its peers less and less often, down to once a minute. That is too slow for a
+# lesson, so the interval is capped at one second.
+# A returning server receives a full snapshot from the leader. The faster method, which sends only the
+# missing transactions, has lost some in ZooKeeper 3.8 and 3.9 when servers were killed (ZOOKEEPER-2846,
+# -4646, -4785). The servers then return different data and log "Digests are not matching".
 JVM_FLAGS = (
     "-Xms64m",
     "-Xmx512m",
@@ -48,25 +48,35 @@ JVM_FLAGS = (
 
 
 class EnsembleError(Exception):
-    """An ensemble, or one of its servers, is not in the state that was asked for. The message is one line."""
+    """An ensemble or one of its servers is not in the requested state. The message is one line."""
 
 
 class UnavailableError(EnsembleError):
-    """ZooKeeper can't be run this way on this machine; the message says why, and what would help."""
+    """A backend cannot run ZooKeeper on this machine. The message gives the reason and a remedy."""
 
 
 @dataclass(frozen=True)
 class SrvrReply:
-    """What a server said to the four-letter word `srvr`."""
+    """A server's reply to ZooKeeper's four-letter command `srvr`.
 
-    mode: str | None  # leader, follower, standalone; None: no reply, or it serves no client
-    epoch: int  # of its last transaction: the newest leader has the greatest
-    said: str  # for people
-    received: int = 0  # packets from clients, since it has started
+    Attributes:
+        mode: "leader", "follower" or "standalone". None if the server did not reply or serves no clients.
+        epoch: The epoch of the server's last transaction. The newest leader has the greatest epoch.
+        said: The mode or the error, as text for messages.
+        received: The number of packets that the server has received from clients since it started.
+    """
+
+    mode: str | None
+    epoch: int
+    said: str
+    received: int = 0
 
 
 def ask(hosts: str, timeout_s: float = 1.0) -> SrvrReply:
-    """Ask the server at "host:port" how it is."""
+    """Send `srvr` to the server at ``hosts`` ("host:port") and return its reply.
+
+    A connection error or a timeout is returned as a reply whose mode is None.
+    """
     try:
         with socket.create_connection(split(hosts), timeout_s) as connection:
             connection.sendall(b"srvr")
@@ -92,60 +102,79 @@ def _read_to_end(connection: socket.socket, timeout_s: float) -> str:
 
 
 class Server(ABC):
-    """One ZooKeeper server. Every order is bounded, and giving it twice is giving it once."""
+    """One ZooKeeper server, into which faults can be injected.
+
+    Every command has a timeout and is idempotent.
+
+    Attributes:
+        index: The server's number in the ensemble, from 1.
+        hosts: The address for clients, "127.0.0.1:port".
+        container: The name of the Docker container, if there is one.
+        pid: The process ID, or None while the server is down. For a container, this is an ID on the Docker
+            engine's machine.
+    """
 
     def __init__(self, index: int, hosts: str, container: str | None = None) -> None:
-        self.index = index  # its number in the ensemble, from 1
-        self.hosts = hosts  # "127.0.0.1:port", for clients
+        self.index = index
+        self.hosts = hosts
         self.container = container
-        self.pid: int | None = None  # on the engine's machine, if it is a container; None while it is down
+        self.pid: int | None = None
 
     def row(self) -> dict[str, object]:
-        """As the commands print it, and the control socket."""
+        """Return the description of the server that the commands and the control socket report."""
         return {"index": self.index, "pid": self.pid, "container": self.container, "hosts": self.hosts}
 
     def answer(self) -> SrvrReply:
+        """Query the server with `srvr` and return its reply."""
         return ask(self.hosts)
 
     def mode(self) -> str | None:
+        """Return "leader", "follower" or "standalone", or None if the server does not serve clients."""
         return self.answer().mode
 
     @abstractmethod
     def ended(self) -> bool:
-        """Is it down, and staying so?"""
+        """Return whether the server is down and will not come up by itself."""
 
     def kill(self) -> None:
-        """What is not on its disk is gone."""
+        """Kill the server with SIGKILL. It loses whatever is not on its disk."""
         self.end(signal.SIGKILL)
 
     def pause(self) -> None:
-        """Stop it where it stands. Its connections stay open: the classic of false failure detection."""
+        """Suspend the server with SIGSTOP.
+
+        Its connections stay open. This is the classic case in which a failure detector suspects a live
+        process.
+        """
         self.send(signal.SIGSTOP)
 
     def resume(self) -> None:
-        """Let a paused server go on as if nothing had happened."""
+        """Let a paused server continue."""
         self.send(signal.SIGCONT)
 
     def stop(self) -> None:
-        """Ask it to end in an orderly way, which a paused one can't."""
+        """Shut the server down with SIGTERM. A paused server is resumed first, so that it can react."""
         self.resume()
         self.end(signal.SIGTERM)
 
     @abstractmethod
     def send(self, signum: signal.Signals) -> None:
-        """To the process, if it runs."""
+        """Send a signal to the server's process, if it is running."""
 
     @abstractmethod
     def end(self, signum: signal.Signals) -> None:
-        """Send it, and wait for the end; if none comes, SIGKILL brings it."""
+        """Send a signal and wait for the process to exit. Use SIGKILL if it does not exit in time."""
 
     @abstractmethod
     def restart(self) -> None:
-        """Start a server that is down, with the data it had. A running one is left alone."""
+        """Start a server that is down, with its existing data. Do nothing if it is running."""
 
     @abstractmethod
     def partition(self) -> None:
-        """Cut it from its peers, while its clients still reach it. A restart doesn't heal this."""
+        """Partition the server from its peers. Its clients still reach it.
+
+        The partition persists across a restart.
+        """
 
     @abstractmethod
     def heal(self) -> None:
@@ -153,40 +182,65 @@ class Server(ABC):
 
     @abstractmethod
     def log_tail(self, lines: int = 20) -> str:
-        """The last lines of its log."""
+        """Return the last lines of the server's log."""
 
 
 class Ensemble:
-    """Servers that vote together, and how to remove them."""
+    """A running group of ZooKeeper servers that elect one leader.
+
+    Args:
+        backend: The name of the backend, "docker" or "java".
+        place: Where the servers run, as text for messages.
+        servers: The servers, already started.
+        teardown: Removes the servers and their resources. :meth:`close` calls it once.
+
+    Attributes:
+        control: The path of the control socket, if there is one.
+    """
 
     def __init__(
         self, backend: str, place: str, servers: Sequence[Server], teardown: Callable[[], None]
     ) -> None:
         self.backend = backend
-        self.place = place  # where the servers run, in words
+        self.place = place
         self.servers = tuple(servers)
         self._teardown = teardown
-        self.control: str | None = None  # the socket for orders to the servers, where there is one
+        self.control: str | None = None
         self._closed = False
         self._ordering = threading.Lock()
 
     @property
     def hosts(self) -> str:
+        """The connection string that lists all servers."""
         return ",".join(server.hosts for server in self.servers)
 
     def server(self, index: int) -> Server:
+        """Return the server with this number, counted from 1. Raise EnsembleError if there is none."""
         for server in self.servers:
             if server.index == index:
                 return server
         raise EnsembleError(f"there is no server {index}: they are numbered 1 to {len(self.servers)}")
 
     def leader(self) -> Server | None:
-        """The leader now. One that was cut off believes in itself for a while: the newest epoch wins."""
+        """Return the current leader, or None if there is none.
+
+        A partitioned leader reports itself as leader for a while, so the leader with the newest epoch is
+        chosen.
+        """
         leading = [(answer.epoch, server) for server, answer in self._answers() if answer.mode == "leader"]
         return max(leading, key=lambda pair: pair[0])[1] if leading else None
 
     def wait_ready(self, deadline_s: float = 60.0, sleep: Sleep = time.sleep) -> None:
-        """Return when every server serves and exactly one leads; complain with what each server said."""
+        """Wait until every server serves clients and exactly one is the leader (or standalone).
+
+        Args:
+            deadline_s: The timeout in seconds.
+            sleep: Called while waiting, so that a signal can stop the wait.
+
+        Raises:
+            EnsembleError: A server has exited or the timeout has passed, in which case the message quotes
+                each server's reply. Also raised if the ensemble is closed.
+        """
         deadline = time.monotonic() + deadline_s
         while True:
             answers = self._answers()
@@ -200,7 +254,7 @@ class Ensemble:
             sleep(0.1)
 
     def mend(self) -> None:
-        """Bring every server back from whatever was done to it, and wait until all serve."""
+        """Resume, heal and restart every server, and wait until the ensemble is ready."""
         with self.orders():
             for server in self.servers:
                 server.resume()
@@ -210,7 +264,11 @@ class Ensemble:
 
     @contextmanager
     def orders(self) -> Iterator[None]:
-        """One order at a time, and none after the end: it might start a server that stays behind."""
+        """Hold the lock that lets one command run at a time.
+
+        Raises:
+            EnsembleError: The ensemble is closed. A late command could start a server that is never removed.
+        """
         with self._ordering:
             self._check_open()
             yield
@@ -231,20 +289,25 @@ class Ensemble:
 
 
 def _complaint(answers: list[tuple[Server, SrvrReply]]) -> str:
-    """What each server said, and how the log of the worst one ends (without Java's stack frames)."""
-    said = "; ".join(f"server {server.index} ({server.hosts}): {answer.said}" for server, answer in answers)
+    """Describe each server's reply, and quote the log of the least healthy one without stack frames."""
+    replies = "; ".join(
+        f"server {server.index} ({server.hosts}): {answer.said}" for server, answer in answers
+    )
     silent = [server for server, answer in answers if answer.mode is None]
     worst = min(silent or [server for server, _ in answers], key=lambda server: not server.ended())
     log = [line for line in worst.log_tail().splitlines() if line.strip() and not line.startswith("\tat ")]
     state = "has ended" if worst.ended() else "is up"
-    return f"not ready: {said}. Server {worst.index} {state}; its log: {' | '.join(log[-4:]) or 'empty'}"
+    return f"not ready: {replies}. Server {worst.index} {state}; its log: {' | '.join(log[-4:]) or 'empty'}"
 
 
 def free_ports(count: int) -> list[int]:
-    """Loopback ports that nothing listens on now, and that no other laboratory chooses while this one lives.
+    """Return free loopback ports, and reserve them against other labs for the life of this process.
 
-    They lie below the range from which systems take the ports of outgoing connections: the port of a server
-    that is down for a while must still be free when it comes back.
+    The ports lie below the range that operating systems use for outgoing connections, because the port of
+    a server that is down must still be free when the server restarts.
+
+    Raises:
+        UnavailableError: Fewer than ``count`` free ports were found.
     """
     chosen: list[int] = []
     for port in random.sample(range(20_000, 30_000), 1_000):
@@ -252,7 +315,7 @@ def free_ports(count: int) -> list[int]:
             probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             probe.bind(("127.0.0.1", port))
             mark.bind(("127.0.0.1", port))
-            mark.detach()  # open until this process ends: where it is taken, others choose another number
+            mark.detach()  # this UDP socket stays open, and tells other labs that the port is reserved
             chosen.append(port)
         if len(chosen) == count:
             return chosen

@@ -1,4 +1,4 @@
-"""The page's port: it leads to the master, whichever worker that is."""
+"""This module provides the port of the web UI, which is always forwarded to the current master."""
 
 import errno
 import socket
@@ -15,10 +15,13 @@ PORTS_TRIED = 100
 
 
 class Forwarder:
-    """One port that always leads to the current master, for the length of a with statement.
+    """Context manager that forwards one local port to the current master.
 
-    Who leads is for others to find out: they call `point_to`. Connections to a former master are broken after
-    a moment of grace, because a process that is stopped (not dead) would never answer its clients.
+    The caller tracks the master and calls :meth:`point_to`. Connections to a former master are broken
+    after a short grace period, because a paused process would never respond to its clients.
+
+    Attributes:
+        port: The requested port. After entry, the port that is actually used.
     """
 
     def __init__(self, port: int) -> None:
@@ -28,7 +31,7 @@ class Forwarder:
         self._looks = Route(None, WAIT_FOR_MASTER_S, whole=self._route.whole, looks=True)
 
     def __enter__(self) -> Self:
-        """Listen on the port, or on the next one that is free. Raises OSError where there is none."""
+        """Listen on the port, or on the next free one. Raise OSError if none is free."""
         listeners = near(self.port)
         self._proxy = Proxy()
         for listener in listeners:
@@ -40,7 +43,13 @@ class Forwarder:
         self._proxy.close()
 
     def share(self, error: type[Exception] = OSError) -> int:
-        """A second port: for others, at all addresses of this machine; they can change nothing."""
+        """Open a second port on all addresses of this machine, and return its number.
+
+        Other people can watch and vote through that port, but cannot change anything else.
+
+        Args:
+            error: The exception class to raise if no port is available.
+        """
         try:
             (listener,) = near(self.port, _at_all_addresses)
         except OSError as exc:
@@ -49,11 +58,11 @@ class Forwarder:
         return self._looks.port
 
     def point_to(self, port: int | None) -> None:
-        """From now on this is the master's port; None: none leads, clients wait. Any thread may call."""
+        """Set the master's port. With None, clients wait for a master. Any thread may call this."""
         if port != self._route.target:
             self._route.target = self._looks.target = port
             loop = self._proxy.loop
-            with suppress(RuntimeError):  # it has ended
+            with suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(loop.call_later, GRACE_S, self._break_all_but_to, port)
 
     def _break_all_but_to(self, port: int | None) -> None:
@@ -68,7 +77,15 @@ def _at_all_addresses(port: int) -> list[socket.socket]:
 
 
 def near(wanted: int, listen: Callable[[int], list[socket.socket]] = at_loopback) -> list[socket.socket]:
-    """On the port, or on the next one that is free; 0 is any. Raises OSError where there is none."""
+    """Return sockets that listen on the requested port, or on the next free one.
+
+    Args:
+        wanted: The first port to try. 0 means any free port.
+        listen: Opens the listening sockets for one port.
+
+    Raises:
+        OSError: No port in the range is free, or listening failed for another reason.
+    """
     last = min(wanted + PORTS_TRIED, 65_535)
     for port in range(wanted, last + 1):
         try:
@@ -80,13 +97,19 @@ def near(wanted: int, listen: Callable[[int], list[socket.socket]] = at_loopback
 
 
 def tell_if_moved(wanted: int, port: int) -> None:
+    """Tell the user if the web UI is on ``port`` because ``wanted`` was taken."""
     if wanted not in (0, port):
         print_to_stderr(f"port {wanted} is taken, so the page is on port {port}")
 
 
 @contextmanager
 def entrance(wanted: int, error: type[Exception]) -> Iterator[Forwarder]:
-    """The page's port, and a line if it is another than wanted. Raises ``error`` where there is none."""
+    """Yield a running Forwarder, and tell the user if it uses another port than the requested one.
+
+    Args:
+        wanted: The first port to try. 0 means any free port.
+        error: The exception class to raise if no port is available.
+    """
     with ExitStack() as stack:
         try:
             forwarder = stack.enter_context(Forwarder(wanted))

@@ -1,8 +1,9 @@
-"""A directory and processes that are gone with their supervisor, even if that is killed with SIGKILL.
+"""This module removes a directory and kills processes when their supervisor exits, even after SIGKILL.
 
-A small process of its own reads what it has to guard from a pipe. Only the supervisor holds the other end:
-when it is gone, in whichever way, the pipe ends and the guard cleans up. (Linux has PR_SET_PDEATHSIG for
-this, but it dies with the *thread* that started a child, and a Mac has nothing.)
+A small clean-up process, the guard, reads process IDs from a pipe. Only the supervisor holds the other
+end. When the supervisor exits for any reason, the pipe closes and the guard cleans up. Linux offers
+PR_SET_PDEATHSIG for this purpose, but it fires when the *thread* that started the child ends, and macOS
+has no equivalent.
 """
 
 import contextlib
@@ -16,16 +17,25 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Self
 
-# In bytes, of TMPDIR: a socket's whole path may have 103 on a Mac, and ours stands two names further down.
+# Maximum length of TMPDIR in bytes. macOS limits a socket path to 103, and our socket is two levels deeper.
 _LONGEST = 60
 
 
 class GuardedDirectory:
-    """A temporary directory, for the length of a with statement, and the processes that live in it."""
+    """Context manager for a temporary directory and the processes that are started through it.
+
+    Attributes:
+        path: The directory. It exists from entry until exit.
+    """
 
     def __enter__(self) -> Self:
-        """Raises UnavailableError where none of those processes could run, EnsembleError on a full disk."""
-        # Here, since the guard is started as this file, and finds no other.
+        """Create the directory and start the clean-up process.
+
+        Raises:
+            UnavailableError: This is not a POSIX system.
+            EnsembleError: The directory cannot be created, for example because the disk is full.
+        """
+        # Imported here, because the guard runs this file as a script and cannot import other modules of ours.
         from app.system import IN_WSL, IS_POSIX
         from lab.ensemble import EnsembleError, UnavailableError
         from lab.interrupts import SIGNALS
@@ -37,9 +47,9 @@ class GuardedDirectory:
             self.path = Path(tempfile.mkdtemp(prefix="k8s-zk-lab-", dir="/tmp" if too_long else None))
         except OSError as exc:
             raise EnsembleError(f"no room for temporary files: is the disk full? ({exc})") from exc
-        # A session of its own: the Ctrl-C that ends the supervisor must not end the guard. It starts with
-        # signals blocked: one that came before it has its session would kill it.
-        heard = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
+        # The guard gets its own session, so that Ctrl-C does not reach it. It starts with signals blocked,
+        # because a signal that arrived before it has that session would kill it.
+        previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
         try:
             self._guard = subprocess.Popen(
                 [sys.executable, "-I", "-S", __file__, str(self.path)],
@@ -48,7 +58,7 @@ class GuardedDirectory:
                 text=True,
             )
         finally:
-            signal.pthread_sigmask(signal.SIG_SETMASK, heard)
+            signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
         return self
 
     def __exit__(self, *exc: object) -> None:
@@ -57,22 +67,29 @@ class GuardedDirectory:
     def start(
         self, command: Sequence[str], log: Path, cwd: Path, env: Mapping[str, str] | None = None
     ) -> subprocess.Popen[bytes]:
-        """A guarded process, in a session of its own. It writes to ``log``: our output is for JSON."""
-        with log.open("ab") as said:
+        """Start a process in its own session, and register it for clean-up.
+
+        Args:
+            command: The program and its arguments.
+            log: The file to which its output is appended. The supervisor's output is reserved for JSON.
+            cwd: Its working directory.
+            env: Its environment variables. By default it inherits them.
+        """
+        with log.open("ab") as log_file:
             process = subprocess.Popen(
                 command,
                 cwd=cwd,
                 env=env,
                 stdin=subprocess.DEVNULL,
-                stdout=said,
-                stderr=said,
+                stdout=log_file,
+                stderr=log_file,
                 start_new_session=True,
             )
         self._tell(f"watch {process.pid}")
         return process
 
     def forget(self, pid: int) -> None:
-        """It has ended and its number may be given to another."""
+        """Unregister a process that has exited, because its ID may be reused."""
         self._tell(f"forget {pid}")
 
     def _tell(self, line: str) -> None:

@@ -1,7 +1,8 @@
-"""Ctrl-C and its relatives, without an exception in the middle of anything; and a command that gets them.
+"""This module handles SIGINT, SIGTERM and SIGHUP at safe points, and passes them on to child processes.
 
-A handler only notes the signal. The main thread looks at the note where it waits anyway, so an interrupt
-never hits the code that creates a container, and a second Ctrl-C never cuts a clean-up short.
+The signal handler only records the signal. The main thread checks the record wherever it waits. An
+interrupt therefore never hits the code that creates a container, and a second Ctrl-C never aborts a
+clean-up.
 """
 
 import contextlib
@@ -24,15 +25,23 @@ PATIENCE_S = 15.0  # for a command to clean up: a demo removes its znodes, pytes
 
 
 class Interrupted(KeyboardInterrupt):
-    """A signal asks us to end."""
+    """A signal has asked this process to exit.
+
+    Attributes:
+        status: The exit status that a shell would report, 128 + the signal number.
+    """
 
     def __init__(self, signum: int) -> None:
         super().__init__(signal.Signals(signum).name)
-        self.status = 128 + signum  # as a shell would report it
+        self.status = 128 + signum
 
 
 class Interrupts:
-    """While entered, signals are noted in `signum` (the first one stays) and nothing else happens."""
+    """Context manager that records termination signals instead of acting on them.
+
+    Attributes:
+        signum: The first signal that arrived, or None.
+    """
 
     def __init__(self) -> None:
         self.signum: int | None = None
@@ -46,7 +55,7 @@ class Interrupts:
             signal.signal(number, handler)
 
     def sleep(self, seconds: float) -> None:
-        """As time.sleep, but raise Interrupted once a signal has come (within a tenth of a second)."""
+        """Sleep like time.sleep, but raise Interrupted within 0.1 s after a signal has arrived."""
         deadline = time.monotonic() + seconds
         while self.signum is None and (left := deadline - time.monotonic()) > 0:
             time.sleep(min(left, 0.1))
@@ -54,14 +63,23 @@ class Interrupts:
             raise Interrupted(self.signum)
 
     def until(self, look: Callable[[], Seen], within_s: float, every_s: float = 0.1) -> Seen:
-        """What ``look`` sees: the first that is true, or after so long the last. Raises Interrupted."""
+        """Poll a function until it returns a true value or the timeout passes, and return its last result.
+
+        Args:
+            look: The function to poll.
+            within_s: The timeout in seconds.
+            every_s: The interval between calls, in seconds.
+
+        Raises:
+            Interrupted: A signal has arrived.
+        """
         deadline = time.monotonic() + within_s
-        while not (seen := look()) and time.monotonic() < deadline:
+        while not (result := look()) and time.monotonic() < deadline:
             self.sleep(every_s)
-        return seen
+        return result
 
     def end_with_stdin(self) -> None:
-        """Take the end of standard input for a SIGTERM: it comes even if our parent is killed."""
+        """Treat the end of standard input as SIGTERM. This works even if the parent is killed."""
 
         def wait() -> None:
             with contextlib.suppress(OSError):
@@ -72,11 +90,15 @@ class Interrupts:
         threading.Thread(target=wait, daemon=True).start()
 
     def run(self, command: Sequence[str], environment: Mapping[str, str]) -> int:
-        """Run the command to its end; its status, or 128 + n if signal n ended it.
+        """Run a command to completion, and make sure that it receives our signal exactly once.
 
-        A terminal sends Ctrl-C to every process of the foreground group, so there the command has it already;
-        and so does Windows. Elsewhere the command gets a group of its own: a signal to us, or to all of our
-        group, reaches us alone, and we pass it on. Either way the command gets it exactly once.
+        A terminal sends Ctrl-C to the whole foreground process group, and so does Windows. In those cases
+        the command has already received it. Otherwise the command runs in its own process group. A signal
+        to this process or its group then does not reach the command directly, and this method passes it
+        on.
+
+        Returns:
+            The command's exit status, 128 + n if signal n killed it, or 127 if it could not be started.
         """
         group = IS_POSIX and not sys.stdin.isatty()
         try:
@@ -86,8 +108,8 @@ class Interrupts:
             return 127
         while not ended(child, 0.1):
             if self.signum is not None:
-                has_it = self.signum == signal.SIGINT and not group
-                first = () if has_it and not ended(child, PATIENCE_S) else (self.signum,)
+                already_signalled = self.signum == signal.SIGINT and not group
+                first = () if already_signalled and not ended(child, PATIENCE_S) else (self.signum,)
                 end(child, *first, signal.SIGTERM, KILL, within_s=PATIENCE_S, group=group)
         return child.returncode if child.returncode >= 0 else 128 - child.returncode
 
@@ -96,7 +118,17 @@ class Interrupts:
 
 
 def end(child: subprocess.Popen[Any], *signals: int, within_s: float, group: bool = False) -> None:
-    """One signal after the other, each with so much time, until it has ended."""
+    """Send signals to a process, one after another, until it exits.
+
+    Args:
+        child: The process.
+        *signals: The signals, in the order in which they are tried.
+        within_s: How long to wait after each signal, in seconds.
+        group: Whether to signal the whole process group.
+
+    Raises:
+        TimeoutError: The process is still running after the last signal.
+    """
     for signum in signals:
         with contextlib.suppress(ProcessLookupError):  # it ended by itself meanwhile
             os.killpg(child.pid, signum) if group else child.send_signal(signum)
@@ -106,6 +138,7 @@ def end(child: subprocess.Popen[Any], *signals: int, within_s: float, group: boo
 
 
 def ended(child: subprocess.Popen[Any], within_s: float) -> bool:
+    """Wait up to ``within_s`` seconds for a process to exit, and return whether it has."""
     with contextlib.suppress(subprocess.TimeoutExpired):
         child.wait(within_s)
     return child.poll() is not None

@@ -1,8 +1,8 @@
-"""Loopback ports that lead to others: to the master, whichever worker that is; or from one server to another.
+"""This module is a TCP proxy. It forwards ports to the current master, or between ZooKeeper servers.
 
-One thread with an asyncio loop carries all connections of a `Proxy`. A connection costs no thread then, and
-can be broken from outside in any state. The sockets are bare: asyncio's own servers and streams have moments
-in which nothing closes a connection that has just been accepted.
+One thread with an asyncio loop handles all connections of a `Proxy`. A connection therefore needs no
+thread, and can be broken from outside in any state. The proxy uses plain sockets, because asyncio's
+servers and streams have short windows in which nothing would close a newly accepted connection.
 """
 
 import asyncio
@@ -24,14 +24,15 @@ BACKLOG = 512  # a class that reloads the page at once
 ORDER_S = 10.0
 CONNECT_S = 1.0  # on the loopback only a stopped process with a full queue doesn't answer at once
 TRY_AGAIN_S = 0.05
-SILENCE_S = 60.0  # for a client whose server has hung up: usually it has forgotten its idle connection
-GRACE_S = 1.0  # for answers that a former master has already sent
-HEAD_S = 10.0  # for the head of a request to arrive, where one may only look
+SILENCE_S = 60.0  # timeout for a client whose server has closed, usually on a forgotten idle connection
+GRACE_S = 1.0  # time to deliver responses that a former master has already sent
+HEAD_S = 10.0  # timeout for the request headers on a read-only route
 MOST_HEAD = 1 << 14
 
-RESET = struct.pack("ii", 1, 0)  # SO_LINGER: closing says "broken", not "that was all"
+RESET = struct.pack("ii", 1, 0)  # SO_LINGER value that makes close() send a reset
 LOOK = re.compile(rb"(GET|HEAD|POST(?= [^\s?]*/vote\?\S+ )) (\S+) HTTP/1\.[01]")  # a vote has no body
-# What else a look may say. No length: so no second request can hide in it.
+# The headers that a read-only request may keep. Content-Length is dropped, so no second request can hide in
+# a body.
 SAID = re.compile(
     rb"(accept|accept-language|host|if-none-match|last-event-id|range): ?[\t -\xff]*", re.IGNORECASE
 )
@@ -42,26 +43,44 @@ GREETING = struct.Struct(">qqi")  # protocol version, the caller's number, lengt
 
 @dataclass(eq=False)
 class Route:
-    """A loopback port, and where it leads."""
+    """A listening port and the port to which it is forwarded.
 
-    target: int | None  # a port; None: it leads nowhere at the moment, and clients wait
-    wait_s: float  # for a target that accepts
+    Attributes:
+        target: The loopback port to forward to. While it is None, clients wait.
+        wait_s: How long a client waits for a target that accepts the connection.
+        port: The listening port. :meth:`Proxy.serve` sets it.
+        way_back: For a server's election port, the reverse route on which the callee must call back.
+        whole: Set while traffic may pass, and cleared while the route is cut.
+        looks: Whether only GET, HEAD and vote requests are forwarded, one for each connection.
+    """
+
+    target: int | None
+    wait_s: float
     port: int = 0
-    way_back: "Route | None" = None  # of a server's election port: by it the callee must call back
-    whole: asyncio.Event = field(default_factory=asyncio.Event)  # cleared while the route is cut
-    looks: bool = False  # nothing passes but requests to look at something, one a connection
+    way_back: "Route | None" = None
+    whole: asyncio.Event = field(default_factory=asyncio.Event)
+    looks: bool = False
 
 
 @dataclass(eq=False)
 class ProxiedConnection:
-    """A client and its server, once it has one."""
+    """A client's socket and, once connected, the socket to its server.
+
+    Attributes:
+        led_to: The port of the server, once connected.
+    """
 
     client: socket.socket
     server: socket.socket | None = None
     led_to: int | None = None
 
     def close(self, *, broken: bool) -> None:
-        """``broken``: so that neither end takes half an answer for a whole one."""
+        """Close both sockets.
+
+        Args:
+            broken: Whether to reset the connections, so that neither end takes a partial response as
+                complete.
+        """
         for end in filter(None, (self.client, self.server)):
             with suppress(OSError):  # it may be closed already
                 if broken:
@@ -70,7 +89,13 @@ class ProxiedConnection:
 
 
 class Proxy:
-    """Serves routes, from when it is made until :meth:`close`."""
+    """A TCP proxy whose thread runs from construction until :meth:`close`.
+
+    Attributes:
+        loop: The event loop of that thread.
+        connections: The open connections, by the task that handles each. Cancelling a task breaks its
+            connection.
+    """
 
     def __init__(self) -> None:
         open_files(_MOST_FILES)
@@ -81,13 +106,14 @@ class Proxy:
         self._thread.start()
 
     def serve(self, listener: socket.socket, route: Route) -> None:
+        """Accept connections on ``listener`` and forward them along ``route``."""
         listener.setblocking(False)
         route.port = listener.getsockname()[1]
         self._listeners.append(listener)
         self.do(lambda: self.loop.add_reader(listener, self._accept, listener, route))
 
     def do(self, order: Callable[[], None]) -> None:
-        """Have it done in the loop's thread, and wait. Raises TimeoutError after ``ORDER_S`` seconds."""
+        """Call ``order`` in the loop's thread and wait for it. Raise TimeoutError after ORDER_S seconds."""
 
         async def ordered() -> None:
             order()
@@ -95,7 +121,7 @@ class Proxy:
         asyncio.run_coroutine_threadsafe(ordered(), self.loop).result(ORDER_S)
 
     def close(self) -> None:
-        """Break every connection, and end. Harmless if it has ended."""
+        """Break every connection and stop the thread. Do nothing if the proxy is already closed."""
         if self.loop.is_closed():
             return
         asyncio.run_coroutine_threadsafe(self._stop(), self.loop).result(ORDER_S)
@@ -121,17 +147,17 @@ class Proxy:
             task.add_done_callback(self._ended)
 
     def _ended(self, task: asyncio.Task[None]) -> None:
-        """Close it, also if it was cancelled before its first turn."""
+        """Close the task's connection, even if the task was cancelled before it started."""
         error = None if task.cancelled() else task.exception()
         self.connections.pop(task).close(broken=task.cancelled() or error is not None)
         if error is not None and not isinstance(error, OSError):
-            raise error  # a mistake of ours: the loop reports it
+            raise error  # a bug in the proxy, which the loop reports
 
     async def _carry(self, route: Route, connection: ProxiedConnection) -> None:
         """One connection, until both ends have said all. Raises OSError as soon as one of them is broken."""
         if not route.whole.is_set():
             await route.whole.wait()
-            return  # it never came to be: hang up, the client will try again
+            return  # the connection was never established, so close it and let the client retry
         if route.looks:
             await self._show(route, connection)
             return
@@ -168,7 +194,7 @@ class Proxy:
         first, *lines = asked.replace(b"\r\n", b"\n").partition(b"\n\n")[0].split(b"\n")
         look = LOOK.fullmatch(first)
         if look is None or look[2].endswith(b"/"):
-            there = b"vote" if b"Mobi" in asked else b"?look"  # as browsers on phones call themselves
+            there = b"vote" if b"Mobi" in asked else b"?look"  # mobile browsers have "Mobi" in User-Agent
             status = b"403 Forbidden" if look is None else b"302 Found\r\nLocation: ./" + there
             kind = b"Content-Type: application/json\r\nConnection: close"
             answer = b"HTTP/1.1 %b\r\n%b\r\nContent-Length: %d\r\n\r\n%b"
@@ -178,7 +204,7 @@ class Proxy:
             said = [first, *filter(SAID.fullmatch, lines), b"Connection: close", b"", b""]
             await self.loop.sock_sendall(server, b"\r\n".join(said))
             await self._pump(server, client, route.whole)
-        with suppress(TimeoutError):  # a connection that is closed with something unread loses the answer
+        with suppress(TimeoutError):  # closing with unread input would discard the response
             async with asyncio.timeout(GRACE_S):
                 while await self.loop.sock_recv(client, BUFFER):
                     pass
@@ -190,7 +216,7 @@ class Proxy:
         while True:
             if (target := route.target) is not None:
                 server = connection.server = socket.socket()
-                with suppress(OSError):  # which a TimeoutError is, too
+                with suppress(OSError):  # includes TimeoutError
                     _tune(server)
                     async with asyncio.timeout(CONNECT_S):
                         await self.loop.sock_connect(server, ("127.0.0.1", target))
@@ -230,15 +256,22 @@ class Proxy:
             await whole.wait()
             await self.loop.sock_sendall(sink, data)
             await asyncio.sleep(0)  # a socket that is always ready would never let the others have a turn
-        sink.shutdown(socket.SHUT_WR)  # it has said all, but may go on listening
+        sink.shutdown(socket.SHUT_WR)  # the source has finished sending, but may still receive
 
 
 def listener(port: int) -> socket.socket:
+    """Return a socket that listens on 127.0.0.1. Port 0 lets the operating system choose."""
     return socket.create_server(("127.0.0.1", port), backlog=BACKLOG)
 
 
 def listeners(port: int) -> list[socket.socket]:
-    """All that `localhost` means: a browser tries ::1 first, where another program may answer."""
+    """Return sockets that listen on 127.0.0.1 and, if the machine has IPv6, on ::1.
+
+    Both are needed for `localhost`, because a browser tries ::1 first and could reach another program there.
+
+    Raises:
+        OSError: The port is taken on either address.
+    """
     first = listener(port)
     try:
         address = ("::1", first.getsockname()[1])

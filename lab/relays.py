@@ -1,23 +1,24 @@
-"""What stands between ZooKeeper's servers, so that one can be cut off from the others."""
+"""This module relays the traffic between ZooKeeper servers, so that a server can be partitioned."""
 
 from lab.proxy import Proxy, Route, listener
 
-# Followers call a new leader before it listens. Refused, they would try again by themselves; hung up on, they
-# start another election, and the leader waits for as long as initLimit allows.
+# Followers connect to a new leader before it listens. They would retry a refused connection. But if the
+# proxy accepts and then closes it, they start another election, and the leader waits until initLimit.
 WAIT_FOR_SERVER_S = 2.0
 
 
 class Relays:
-    """Routes between the servers of an ensemble: one can be cut from its peers without being root.
+    """The proxied routes between the servers of an ensemble. They allow partitions without root rights.
 
-    Server i is configured with the route from i to j as the address of server j. A route with an end that is
-    cut behaves as TCP does over a network that is: what was sent stays under way, new connections come to
-    nothing, and neither end is notified. The servers find out by their own timeouts; what is still wanted
-    arrives after healing.
+    Server i is configured with the route from i to j as the address of server j. If either end is
+    partitioned, the route behaves like TCP on a partitioned network. Data that was sent stays in flight,
+    new connections get no response, and neither end is notified. The servers detect the partition through
+    their own timeouts. Data on connections that are still open arrives after healing.
 
-    One detour: in an election the server with the greater number calls the one with the smaller. If the
-    smaller one calls first, its greeting says where it listens and it is called back there. That address must
-    become the one of the route for the way back, or the call would bypass all routes.
+    Elections need a special case. The server with the greater number connects to the server with the
+    smaller number. If the smaller one connects first, its greeting contains its own address, and the other
+    server calls back on that address. The proxy replaces the address with that of the reverse route,
+    because the new connection would otherwise bypass all routes.
     """
 
     def __init__(self) -> None:
@@ -26,7 +27,13 @@ class Relays:
         self._cut: set[int] = set()
 
     def between(self, caller: int, callee: int, target: int) -> Route:
-        """A new route, on a port that the system chooses."""
+        """Create and return a route, on a port that the operating system chooses.
+
+        Args:
+            caller: The number of the server that connects.
+            callee: The number of the server that accepts.
+            target: The port on which the callee listens.
+        """
         route = Route(target, WAIT_FOR_SERVER_S)
         self._proxy.serve(listener(0), route)
         self._routes.append(({caller, callee}, route))
@@ -34,12 +41,15 @@ class Relays:
         return route
 
     def cut(self, index: int) -> None:
+        """Block all routes to and from the server with this number."""
         self._apply(self._cut | {index})
 
     def heal(self, index: int) -> None:
+        """Undo :meth:`cut` for the server with this number."""
         self._apply(self._cut - {index})
 
     def close(self) -> None:
+        """Close all routes and their connections."""
         self._proxy.close()
 
     def _apply(self, cut: set[int]) -> None:

@@ -1,4 +1,7 @@
-"""A cluster of workers on one machine: their processes, who leads, and one port that always leads there."""
+"""This module implements `lab up`, which runs a cluster of workers on one machine.
+
+It starts the worker processes, tracks which one is the master, and forwards one port to that master.
+"""
 
 import argparse
 import json
@@ -29,30 +32,40 @@ from lab.guard import GuardedDirectory
 from lab.interrupts import Interrupted, Interrupts
 from lab.workers import LEAST_CLUSTER, Workers, WorkersError
 
-READY_S = 120.0  # five workers on two cores take six; a machine may have much else to do
+READY_S = 120.0  # five workers need 6 s on two cores, but the machine may be busy
 ZOOKEEPER_S = 10.0  # within which an unreachable ZooKeeper is reported
 EXPIRED_S = 12.0  # within which the sessions of workers that were killed have ended
-TICK_S = 0.1  # between two looks at the workers
-SESSION_S = 4.0  # two thirds of it pass before a server that is paused is given up and another is asked
-# kazoo never gives up: a server that has lost its data, or an answer out of turn, can silence a client for
-# good. A new one always gets through.
+TICK_S = 0.1  # interval between polls of the workers
+SESSION_S = 4.0  # the client leaves a paused server after two thirds of this timeout
+# kazoo retries forever, and a server that has lost its data or an out-of-order response can block a client
+# permanently. A new client recovers from both.
 RENEW_AFTER_S = 10.0
 LONGEST_PAUSE_S = 1.0  # between two attempts to connect
 ANSWER_S = 2.0
 
 log = logging.getLogger(__name__)
-# A paused or killed server is the lesson, and no news: kazoo's warnings are shown on request.
+# Paused and killed servers are expected in a lesson, so kazoo's warnings are shown only on request.
 _kazoo_log = logging.getLogger(f"{__name__}.kazoo")
 _kazoo_log.addHandler(logging.NullHandler())
 
 
 class Leadership:
-    """Follows /epoch for the length of a with statement. The threads are kazoo's."""
+    """Context manager that tracks the current master by watching the /epoch znode.
+
+    It uses kazoo's threads and starts none of its own.
+
+    Args:
+        zk_hosts: The ZooKeeper connection string.
+        on_change: Called with the master's name, or None if there is no master. kazoo's threads call it, too.
+
+    Attributes:
+        epoch: The last value read from /epoch.
+    """
 
     def __init__(self, zk_hosts: str, on_change: Callable[[str | None], None]) -> None:
         self.epoch: Epoch = NO_EPOCH
         self._zk_hosts = zk_hosts
-        self._on_change = on_change  # called with the leader's name; from kazoo's threads, too
+        self._on_change = on_change
         self._buried: str | None = None
 
     def __enter__(self) -> Self:
@@ -67,17 +80,20 @@ class Leadership:
         return bool(self._client.connected)
 
     def leader(self) -> str | None:
-        """Its name, or None if the one that /epoch names is known to be dead."""
+        """Return the master's name, or None if /epoch names no worker or one that has exited."""
         return None if self.epoch.primary_seat == self._buried else self.epoch.primary
 
     def bury(self, pod: str) -> None:
-        """This process has ended. One of the same name leads only when /epoch says so anew."""
+        """Record that the process of the worker ``pod`` has exited.
+
+        A new process with the same name counts as the master only after /epoch names it again.
+        """
         if self.epoch.primary == pod:
             self._buried = self.epoch.primary_seat
             self._on_change(self.leader())
 
     def tend(self) -> None:
-        """Replace a client that has been without a server for long."""
+        """Replace the client if it has been disconnected for RENEW_AFTER_S. Call this periodically."""
         if self.connected:
             self._heard = time.monotonic()
         elif time.monotonic() - self._heard > RENEW_AFTER_S:
@@ -85,7 +101,11 @@ class Leadership:
             self._client = self._new_client()
 
     def unsettled(self, pods: Collection[str]) -> str | None:
-        """What is missing for a primary and a backup (if there can be one) among these; None: nothing."""
+        """Return why the election among ``pods`` is incomplete, or None if it is complete.
+
+        It is complete when one of these workers is the primary and, if there are several, another is the
+        backup.
+        """
         epoch = self.epoch
         if not self.connected:
             return f"no ZooKeeper answers on {self._zk_hosts}"
@@ -93,7 +113,7 @@ class Leadership:
             return f"{epoch.primary or 'no worker'} leads"
         if len(pods) > 1 and epoch.backup not in pods:
             return f"{epoch.primary} leads without a backup"
-        # An epoch outlives its owners: on servers that aren't ours it may be of an earlier run.
+        # /epoch outlives its workers. On external servers it may be left from an earlier run.
         seats = {epoch.primary_seat, epoch.backup_seat} - {None}
         try:
             return None if seats <= self.seats() else f"{epoch.primary} no longer leads"
@@ -101,7 +121,11 @@ class Leadership:
             return str(exc)
 
     def seats(self) -> set[str]:
-        """Of the live workers, whoever has started them. Raises EnsembleError."""
+        """Return the election znodes of all live workers, including those of other clusters.
+
+        Raises:
+            EnsembleError: ZooKeeper did not return the list.
+        """
         try:
             return set(self._client.get_children_async(paths.ELECTION).get(timeout=ANSWER_S))
         except NoNodeError:
@@ -110,7 +134,17 @@ class Leadership:
             raise EnsembleError(f"ZooKeeper doesn't list the live workers ({type(exc).__name__})") from exc
 
     def be_alone(self, ours: int, interrupts: Interrupts) -> None:
-        """Two clusters on one root would take each other's jobs, and neither has the other's files."""
+        """Make sure that no other cluster uses the same ZooKeeper root.
+
+        Two clusters would take each other's jobs, although neither has the other's files.
+
+        Args:
+            ours: The number of workers that this process has started.
+            interrupts: Ends the wait when a signal arrives.
+
+        Raises:
+            WorkersError: More workers than ``ours`` are still registered after EXPIRED_S.
+        """
         if not interrupts.until(lambda: len(self.seats()) <= ours, EXPIRED_S):
             others = ", ".join(sorted({holder(seat) for seat in self.seats()})[:5])
             remedy = "end them first, or `unset ZK_HOSTS` to have servers of your own"
@@ -122,12 +156,12 @@ class Leadership:
             self._zk_hosts, timeout=SESSION_S, connection_retry=retry, logger=_kazoo_log, **access()
         )
         self._heard = time.monotonic()
-        client.DataWatch(paths.EPOCH, self._seen)  # it looks as soon as there is a connection
+        client.DataWatch(paths.EPOCH, self._seen)  # it reads as soon as the client is connected
         client.start_async()
         return client
 
     def _seen(self, data: bytes | None, stat: ZnodeStat | None, event: object = None) -> None:
-        """Always return: kazoo drops a watch when its function raises."""
+        """Handle a change of /epoch. This must not raise, because kazoo would drop the watch."""
         try:
             self.epoch = NO_EPOCH if data is None or stat is None else Epoch.from_znode(data, stat.version)
         except Malformed as exc:
@@ -137,30 +171,45 @@ class Leadership:
 
 
 def _dispose(client: Any) -> None:
-    with suppress(KazooException, OSError):  # it may be broken already: that is no reason to stay
+    with suppress(KazooException, OSError):  # the client may be broken already
         client.stop()
         client.close()
 
 
 @dataclass
 class Laboratory:
-    """What runs, once it runs."""
+    """The parts of a running local cluster.
+
+    Attributes:
+        zk_hosts: The ZooKeeper connection string.
+        directory: The temporary directory with the logs, the shared folder and the backups.
+        forwarder: Forwards the web UI's port to the master.
+        leadership: Tracks the master.
+        workers: The worker processes.
+        class_port: The port on which a class can watch and vote. None without --share.
+        for_class: The URLs of that port.
+    """
 
     zk_hosts: str
     directory: Path
     forwarder: Forwarder
     leadership: Leadership
     workers: Workers
-    class_port: int | None  # where a class looks on, and its addresses
+    class_port: int | None
     for_class: list[str]
-    _leader: str | None = None  # the last one that was announced
+    _leader: str | None = None  # the last master that was announced
 
     @property
     def url(self) -> str:
+        """The local address of the web UI."""
         return f"http://127.0.0.1:{self.forwarder.port}"
 
     def wait_ready(self, interrupts: Interrupts) -> None:
-        """Return when every worker is ready and one leads, with a backup if there can be one."""
+        """Wait until every worker is ready and there is a master, with a backup if there can be one.
+
+        Raises:
+            WorkersError: A worker has exited and is not restarted, or READY_S has passed.
+        """
         deadline = time.monotonic() + READY_S
         while (missing := self._missing()) is not None:
             if time.monotonic() > deadline:
@@ -170,7 +219,7 @@ class Laboratory:
                 raise WorkersError(end)
 
     def tend(self) -> None:
-        """Say what has changed."""
+        """Poll the cluster, and print worker exits and changes of master."""
         for end in self._look():
             print_to_stderr(end)
         leader = self.leadership.leader()
@@ -180,7 +229,7 @@ class Laboratory:
             self._leader = leader
 
     def _look(self) -> list[str]:
-        """Notice the processes that have ended; returns how, for those that stay down."""
+        """Poll the workers, and return a message for each that has exited and will not be restarted."""
         self.leadership.tend()
         ends = self.workers.tend()
         for end in ends:
@@ -197,10 +246,16 @@ class Laboratory:
 
 
 def run(ensemble: Ensemble | None, arguments: argparse.Namespace, interrupts: Interrupts) -> int:
-    """Keep a cluster until a signal ends it. ``ensemble``: None where ZK_HOSTS names the servers."""
+    """Run a cluster until a signal arrives, and return the exit status.
+
+    Args:
+        ensemble: The servers that were started for the cluster, or None to use ZK_HOSTS.
+        arguments: The parsed options of `lab up`.
+        interrupts: Reports the signal.
+    """
     with _cluster(ensemble, arguments, interrupts) as cluster:
         cluster.wait_ready(interrupts)
-        if ensemble is None:  # another may have begun when we did
+        if ensemble is None:  # another cluster may have started at the same time
             cluster.leadership.be_alone(arguments.workers, interrupts)
         print(_as_json(cluster, ensemble) if arguments.json else _as_text(cluster), flush=True)
         with suppress(Interrupted):
@@ -214,17 +269,17 @@ def run(ensemble: Ensemble | None, arguments: argparse.Namespace, interrupts: In
 def _cluster(
     ensemble: Ensemble | None, arguments: argparse.Namespace, interrupts: Interrupts
 ) -> Iterator[Laboratory]:
-    """Started from the bottom up, ended from the top down: workers end while what they need still runs."""
+    """Start the parts in dependency order and stop them in reverse, so that the workers stop first."""
     zk_hosts = ensemble.hosts if ensemble else os.environ["ZK_HOSTS"]
     with ExitStack() as stack:
         forwarder = stack.enter_context(entrance(arguments.port, WorkersError))
         class_port = forwarder.share(WorkersError) if arguments.share else None
         for_class = class_urls(class_port, os.environ) if class_port else []
-        den = stack.enter_context(GuardedDirectory())
+        workdir = stack.enter_context(GuardedDirectory())
         workers = Workers(
             arguments.workers,
             zk_hosts,
-            den,
+            workdir,
             print_to_stderr,
             arguments.restart,
             classroom=True,
@@ -238,7 +293,7 @@ def _cluster(
         if ensemble is None:
             leadership.be_alone(0, interrupts)
         stack.enter_context(workers)
-        yield Laboratory(zk_hosts, den.path, forwarder, leadership, workers, class_port, for_class)
+        yield Laboratory(zk_hosts, workdir.path, forwarder, leadership, workers, class_port, for_class)
 
 
 def _as_json(cluster: Laboratory, ensemble: Ensemble | None) -> str:
@@ -247,7 +302,7 @@ def _as_json(cluster: Laboratory, ensemble: Ensemble | None) -> str:
         {"pod": w.pod, "pid": w.pid, "url": w.url, "backup_dir": str(w.backup_dir), "log": str(w.log)}
         for w in cluster.workers.all
     ]
-    whole = {
+    summary = {
         "zk_hosts": cluster.zk_hosts,
         "control": ensemble.control if ensemble else os.environ.get("LAB_CONTROL") or None,
         "url": cluster.url,
@@ -255,7 +310,7 @@ def _as_json(cluster: Laboratory, ensemble: Ensemble | None) -> str:
         "workers": workers,
         "shared_dir": str(cluster.workers.shared_dir),
     }
-    return json.dumps(whole | ({"shared": cluster.for_class} if cluster.class_port else {}))
+    return json.dumps(summary | ({"shared": cluster.for_class} if cluster.class_port else {}))
 
 
 def _as_text(cluster: Laboratory) -> str:

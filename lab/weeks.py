@@ -1,7 +1,9 @@
-"""A week of another course: demo_NAME.py, and beside it what else it has, found by that name.
+"""This module finds plug-in course modules, which are called "weeks".
 
-It stands in a folder of docs/examples, at the top, or where one stands. The parts of ours stand each in a
-folder with its like. docs/another-week.md says what the parts are.
+A week is a script demo_NAME.py and the files next to it, which are found by that name. It can be in
+docs/examples or one of its folders, in the repository root, or in the current directory. The built-in
+demos are laid out differently: each of their parts is in the folder for that kind of part.
+docs/another-week.md describes the parts.
 """
 
 import sys
@@ -10,7 +12,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent
 EXAMPLES = TOP / "docs" / "examples"
-# Ours, by the names that the course has for them.
+# The built-in demos, by their names in the course.
 DEMOS = {
     "easy": "demo_easy_eventual.py",
     "medium": "demo_medium_primary_backup.py",
@@ -19,42 +21,67 @@ DEMOS = {
 
 
 def scripts() -> dict[str, Path]:
-    """Their demos by name, changed copies of ours too; of two, that of the folder where one stands."""
+    """Return the plug-in demo scripts by name, including modified copies of the built-in demos.
+
+    If two scripts have the same name, the one in the current directory is preferred.
+    """
     folders = [EXAMPLES, *sorted(EXAMPLES.glob("*/")), TOP, Path.cwd()]
     found = [script for folder in folders for script in sorted(folder.glob("demo_*.py"))]
-    ours = {TOP / script for script in DEMOS.values()}
-    return {script.stem.removeprefix("demo_"): script for script in found if script not in ours}
+    built_in = {TOP / script for script in DEMOS.values()}
+    return {script.stem.removeprefix("demo_"): script for script in found if script not in built_in}
 
 
 def lessons() -> dict[str, Path]:
-    """The folder of each week that brings questions, by its demo's name."""
+    """Return the folder of each week that has a questions.toml, by the name of its demo."""
     found = {name: script.parent for name, script in scripts().items()}
     return {name: folder for name, folder in found.items() if (folder / "questions.toml").is_file()}
 
 
 def parts(ending: str) -> dict[str, Path]:
-    """The module NAME with this ending, for each demo_NAME.py that has it beside it."""
+    """Return the module ``NAME<ending>.py`` of each demo_NAME.py that has one next to it, by NAME."""
     found = {name: script.with_name(f"{name}{ending}.py") for name, script in scripts().items()}
     return {name: part for name, part in found.items() if part.is_file()}
 
 
 def join(package: list[str], ending: str) -> None:
-    """Have a package find these parts, too, and them what stands beside them."""
+    """Make the weeks' modules importable from a package, and let them import the files next to them.
+
+    Args:
+        package: The ``__path__`` of the package. It is extended in place, and so is ``sys.path``.
+        ending: The suffix of the module names, as for :func:`parts`.
+    """
     for folder in dict.fromkeys(str(part.parent) for part in parts(ending).values()):
         package.append(folder)
         sys.path.append(folder)
 
 
 def files(rooms: Iterable[str]) -> dict[str, Path]:
-    """For a copy of the tree: these folders, and at its top what stands beside the demos there and here."""
-    found = {str(one.relative_to(TOP)): one for room in rooms for one in sorted((TOP / room).rglob("*"))}
+    """Return the files for a copy of the source tree, by their relative path in the copy.
+
+    The Python files of the repository root and of the current directory go to the top of the copy, if
+    their folder contains a demo.
+
+    Args:
+        rooms: The folders to include, relative to the repository root.
+    """
+    found = {
+        str(path.relative_to(TOP)): path
+        for subfolder in rooms
+        for path in sorted((TOP / subfolder).rglob("*"))
+    }
     for folder in dict.fromkeys((TOP, Path.cwd())):
         if any(folder.glob("demo_*.py")):
-            found |= {one.name: one for one in folder.glob("*.py")}
-    return {name: one for name, one in found.items() if one.is_file() and "__pycache__" not in one.parts}
+            found |= {path.name: path for path in folder.glob("*.py")}
+    return {name: path for name, path in found.items() if path.is_file() and "__pycache__" not in path.parts}
 
 
 def inside(tree: Path, week: Path, name: str) -> Path:
-    """In a copy of the tree: what stands beside a week's own files, or else at this path from the top."""
-    beside = tree / EXAMPLES.relative_to(TOP) / week.name / name
-    return beside if beside.is_file() else tree / name
+    """Return the path of a file in a copy of the source tree.
+
+    Args:
+        tree: The root of the copy.
+        week: The week's folder. Its counterpart under docs/examples in the copy is searched first.
+        name: The file's path, relative to the week's folder or else to ``tree``.
+    """
+    in_week = tree / EXAMPLES.relative_to(TOP) / week.name / name
+    return in_week if in_week.is_file() else tree / name

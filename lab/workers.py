@@ -1,7 +1,7 @@
-"""Worker processes: started, watched, started again if asked, ended together.
+"""This module starts, monitors, restarts and stops the worker processes of a local cluster.
 
-Each has a session of its own, so the Ctrl-C at a terminal reaches the laboratory and not them, and the guard
-ends them if the laboratory is killed.
+Each worker runs in its own process session, so Ctrl-C at a terminal reaches only the supervisor. If the
+supervisor is killed, the clean-up process of lab/guard.py kills the workers.
 """
 
 import contextlib
@@ -27,42 +27,49 @@ from lab.weeks import TOP
 
 COMMAND = (sys.executable, "-m", "app")
 FULL_CLUSTER = 5  # the course's cluster: with fewer live workers an upload is refused
-LEAST_CLUSTER = 3  # a job's quorum object needs so many
+LEAST_CLUSTER = 3  # a job's quorum object needs three workers
 NOT_PASSED_ON = (
-    "LAB_CONTROL",  # harming the servers is not a worker's business
-    "KUBERNETES_SERVICE_HOST",  # where the laboratory itself is a pod, they are not
+    "LAB_CONTROL",  # workers must not inject faults into the servers
+    "KUBERNETES_SERVICE_HOST",  # the workers are not pods, even if the lab runs in one
     "POD_IP",
 )
 END_S = 10.0  # to hand over and end after SIGTERM
 KILL_S = 20.0  # to be gone after SIGKILL
-ANSWER_S = 2.0  # to say whether it is ready; more than a busy machine needs
-RESTART_AFTER_S = 1.0  # as Kubernetes does: not at once
-RESTARTS = 5  # one that ends again and again is broken, and its log says why
+ANSWER_S = 2.0  # timeout of a readiness check, enough for a busy machine
+RESTART_AFTER_S = 1.0  # Kubernetes also waits before a restart
+RESTARTS = 5  # a worker that keeps exiting is broken, and its log says why
 RESTARTS_WITHIN_S = 60.0
 LOG_LINES = 4
 
 
 def of_all(count: int) -> dict[str, str]:
-    """The environment that so many workers have in common."""
+    """Return the environment variables that all workers of a cluster of ``count`` workers share."""
     passed_on = {name: value for name, value in os.environ.items() if name not in NOT_PASSED_ON}
-    # Two could store what they can never compute; one alone has no backup, and stores nothing.
+    # Two workers could accept uploads that they can never compute. A single worker has no backup, so it
+    # accepts none.
     least = str(LEAST_CLUSTER if count == 2 else min(FULL_CLUSTER, count))
     if Path("questions.toml").is_file():  # another week's lesson
         passed_on["PYTHONPATH"] = python_path(Path.cwd())
     return {**passed_on, "BIND": "127.0.0.1", "MIN_NODES": os.environ.get("MIN_NODES") or least}
 
 
-# What asking a worker raises where there is no answer: then the outcome is unknown.
+# Raised by a request that gets no response. The outcome of that request is unknown.
 SILENT = (OSError, http.client.HTTPException)
 
 
 class WorkersError(Exception):
-    """The workers are not in the state that was asked for. The message is one line."""
+    """The workers are not in the requested state. The message is one line."""
 
 
 @dataclass(frozen=True)
 class End:
-    """Of one process. For good: it isn't started again."""
+    """The exit of one worker process.
+
+    Attributes:
+        pod: The worker's name.
+        how: A message that describes the exit.
+        for_good: True if the worker will not be restarted.
+    """
 
     pod: str
     how: str
@@ -70,7 +77,13 @@ class End:
 
 
 class LabPod:
-    """One process, perhaps several one after another, with the same name, port and directories."""
+    """One local worker. It keeps its name, ports and directories when its process is restarted.
+
+    Args:
+        number: The worker's number. Its name is "worker-<number>".
+        den: The temporary directory for its log and backups.
+        environment: The environment variables for its process.
+    """
 
     def __init__(self, number: int, den: GuardedDirectory, environment: dict[str, str]) -> None:
         self.pod = f"worker-{number}"
@@ -86,15 +99,16 @@ class LabPod:
 
     @property
     def pid(self) -> int | None:
-        """While it runs, as of the last look; see `ended`."""
+        """The process ID. None before the start, and after :meth:`ended` has reported an exit."""
         return self._process.pid if self._process is not None else None
 
     def children(self) -> list[int]:
-        """Pids of what it has started, as Linux tells: its job process, while there is one."""
+        """Return the IDs of the child processes, that is, of the job process if any. Linux only."""
         listed = Path(f"/proc/{self.pid}/task/{self.pid}/children")
         return [int(pid) for pid in listed.read_text(encoding="ascii").split()]
 
     def start(self, command: Sequence[str]) -> None:
+        """Start the worker's process. Raise WorkersError if the command cannot be started."""
         self.backup_dir.mkdir(parents=True, exist_ok=True)
         try:
             self._process = self._den.start(command, self.log, TOP, self._environment)
@@ -102,7 +116,7 @@ class LabPod:
             raise WorkersError(f"{self.pod}: {command[0]} can't be started: {exc.strerror}") from exc
 
     def ended(self) -> str | None:
-        """How its process has ended, in words, once after each end; else None."""
+        """Return a description of the process's exit, once for each exit. Otherwise return None."""
         if self._process is None or self._process.poll() is None:
             return None
         pid, status = self._process.pid, self._process.returncode
@@ -113,45 +127,55 @@ class LabPod:
         return f"{self.pod} (pid {pid}) {how}"
 
     def send(self, *signals: signal.Signals) -> None:
-        """To the process and whatever it has started."""
+        """Send signals to the worker's process group, if the worker is running."""
         if self._process is not None and self._process.poll() is None:
-            # It may end by itself meanwhile; for one that wasn't waited for, a Mac says "not permitted".
+            # The process may exit meanwhile. macOS reports "not permitted" for a zombie process.
             with contextlib.suppress(ProcessLookupError, PermissionError):
                 for signum in signals:
                     os.killpg(self._process.pid, signum)
 
     def gone(self, deadline: float) -> bool:
-        """Wait for its end until then."""
+        """Wait for the process to exit until ``deadline`` (monotonic time), and return whether it did."""
         return self._process is None or ended(self._process, max(0.0, deadline - time.monotonic()))
 
     def ask(
         self, path: str, method: str = "GET", within_s: float = ANSWER_S, **more: Any
     ) -> tuple[int, bytes]:
-        """Status and body of its answer. Raises one of SILENT."""
+        """Send an HTTP request to the worker, and return the status and the body of the response.
+
+        Args:
+            path: The request path.
+            method: The HTTP method.
+            within_s: The socket timeout in seconds.
+            **more: Passed to ``HTTPConnection.request``.
+
+        Raises:
+            OSError, http.client.HTTPException: There was no response. SILENT lists these exceptions.
+        """
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=within_s)
         with contextlib.closing(connection):
             connection.request(method, path, **more)
-            answer = connection.getresponse()
-            return answer.status, answer.read()
+            response = connection.getresponse()
+            return response.status, response.read()
 
     def unready(self) -> str | None:
-        """Why it isn't ready, in words; None: it is."""
+        """Return why the worker is not ready, or None if it is ready."""
         try:
-            status, said = self.ask("/readyz")
+            status, body = self.ask("/readyz")
         except SILENT as exc:
             return f"{self.pod} doesn't answer ({exc})"
-        words = " ".join(said[:200].decode(errors="replace").split())
-        return None if status == 200 else f"{self.pod} answers {status} {words}".strip()
+        text = " ".join(body[:200].decode(errors="replace").split())
+        return None if status == 200 else f"{self.pod} answers {status} {text}".strip()
 
     def role(self) -> str | None:
-        """What it is at the moment, as it says itself; None while it isn't ready, or doesn't answer."""
+        """Return the role that the worker reports, or None if it is not ready or does not respond."""
         with contextlib.suppress(*SILENT):
-            status, said = self.ask("/readyz")
-            return str(json.loads(said)["role"]) if status == 200 else None
+            status, body = self.ask("/readyz")
+            return str(json.loads(body)["role"]) if status == 200 else None
         return None
 
     def log_tail(self) -> str:
-        """How its log ends, as one line."""
+        """Return the last lines of the worker's log, joined into one line."""
         try:
             text = self.log.read_text(errors="replace")
         except OSError as exc:
@@ -161,28 +185,43 @@ class LabPod:
 
 
 class Workers:
-    """All of them, started with the with statement and ended with it."""
+    """Context manager that starts all workers on entry and stops them on exit.
+
+    Args:
+        count: The number of workers.
+        zk_hosts: One connection string for all workers, or one for each.
+        den: The temporary directory for logs, backups and the shared folder.
+        say: Prints a line for the user.
+        restart: Whether :meth:`tend` restarts a worker that has exited.
+        command: The command that starts a worker. The default is COMMAND.
+        classroom: Whether the web UI may inject faults into the workers.
+        known_as: More environment variables, such as the host names from lab/forwards.py.
+
+    Attributes:
+        all: The workers, in the order of their numbers.
+        shared_dir: The folder that all workers share.
+    """
 
     def __init__(
         self,
         count: int,
-        zk_hosts: str | Sequence[str],  # for all of them, or for each
+        zk_hosts: str | Sequence[str],
         den: GuardedDirectory,
         say: Say,
         restart: bool = False,
         command: Sequence[str] | None = None,
-        classroom: bool = False,  # the page may harm them
-        known_as: Mapping[str, str] = MappingProxyType({}),  # the settings of lab/forwards.py
+        classroom: bool = False,
+        known_as: Mapping[str, str] = MappingProxyType({}),
     ) -> None:
         self.shared_dir = den.path / "shared"
         self._say = say
         self._restart = restart
         self._command = command or COMMAND
         hosts = [zk_hosts] * count if isinstance(zk_hosts, str) else zk_hosts
-        own = {"SHARED_DIR": str(self.shared_dir), "CLASSROOM": str(int(classroom)), **known_as}
+        shared_settings = {"SHARED_DIR": str(self.shared_dir), "CLASSROOM": str(int(classroom)), **known_as}
         self.all = [
-            LabPod(number, den, {**of_all(count), **own, "ZK_HOSTS": its})
-            for number, its in zip(range(1, count + 1), hosts, strict=True)
+            LabPod(number, den, {**of_all(count), **shared_settings, "ZK_HOSTS": worker_hosts})
+            for number, worker_hosts in zip(range(1, count + 1), hosts, strict=True)
         ]
         self._starts: dict[LabPod, deque[float]] = {worker: deque(maxlen=RESTARTS) for worker in self.all}
         self._due: dict[LabPod, float] = {}
@@ -201,20 +240,22 @@ class Workers:
         self._end()
 
     def named(self, pod: str | None) -> LabPod | None:
+        """Return the worker with this name, or None."""
         return next((worker for worker in self.all if worker.pod == pod), None)
 
     def port_of(self, pod: str | None) -> int | None:
+        """Return the HTTP port of the worker with this name, or None."""
         worker = self.named(pod)
         return worker.port if worker else None
 
     def revive(self) -> None:
-        """Start the workers that have ended again, at once."""
+        """Restart every worker that has exited, without delay."""
         for worker in self.all:
             if worker.ended() or worker.pid is None:
                 worker.start(self._command)
 
     def tend(self) -> list[End]:
-        """The ends since the last look; start the workers that are due again."""
+        """Restart the workers whose restart is due, and return the exits since the last call."""
         ends = []
         for worker in self.all:
             due = self._due.get(worker)
@@ -227,10 +268,10 @@ class Workers:
         return ends
 
     def _take_leave(self, worker: LabPod, how: str) -> End:
-        """Schedule its restart, or return why there is none."""
+        """Schedule the worker's restart if it is allowed one, and return the record of its exit."""
         now, starts = time.monotonic(), self._starts[worker]
-        worn_out = len(starts) == RESTARTS and now - starts[0] < RESTARTS_WITHIN_S
-        if self._restart and not worn_out:
+        crash_looping = len(starts) == RESTARTS and now - starts[0] < RESTARTS_WITHIN_S
+        if self._restart and not crash_looping:
             starts.append(now)
             self._due[worker] = now + RESTART_AFTER_S
             return End(worker.pod, how, for_good=False)
@@ -238,14 +279,14 @@ class Workers:
         return End(worker.pod, f"{how}{often}; its log ends: {worker.log_tail()}", for_good=True)
 
     def _end(self) -> None:
-        """SIGTERM to all at once; SIGKILL to those that stay."""
+        """Send SIGTERM to all workers at once, and SIGKILL to those that do not exit in time."""
         for worker in self.all:
-            worker.send(signal.SIGTERM, signal.SIGCONT)  # a stopped one can't hear the first alone
+            worker.send(signal.SIGTERM, signal.SIGCONT)  # a paused process needs SIGCONT to react
         deadline = time.monotonic() + END_S
-        left = [worker for worker in self.all if not worker.gone(deadline)]
-        for worker in left:
+        remaining = [worker for worker in self.all if not worker.gone(deadline)]
+        for worker in remaining:
             worker.send(signal.SIGKILL)
         deadline = time.monotonic() + KILL_S
-        for worker in left:
+        for worker in remaining:
             if not worker.gone(deadline):
                 self._say(f"{worker.pod} (pid {worker.pid}) survives SIGKILL")
