@@ -66,9 +66,8 @@ def main(argv: Sequence[str]) -> int:
         signal.signal(signal.SIGINT, signal.default_int_handler)  # these commands expect KeyboardInterrupt
         runpy.run_module(module, module_globals, run_name="__main__", alter_sys=True)
         return 0  # on failure, the module has already exited
-    help_flags = (
-        {"-h", "--help"} & {*argv[2:]} if argv[:1] == ["demo"] else set()
-    )  # left to the demo's own parser
+    # A demo's own parser handles its --help.
+    help_flags = {"-h", "--help"} & {*argv[2:]} if argv[:1] == ["demo"] else set()
     arguments, rest = _parser().parse_known_args([word for word in expanded(argv) if word not in help_flags])
     arguments.rest = [*rest, *help_flags]
     if rest and arguments.command is not demo:

@@ -224,7 +224,10 @@ def kubectl() -> Look:
 
 
 def asked(*words: str) -> Said | str:
-    """Run a tool and return its result. If it is not installed, return a string that says where to get it."""
+    """Run a tool and return its result, or a string if it is not installed or times out.
+
+    For a missing tool, the string says where to get it.
+    """
     try:
         return run(words, Interrupts())
     except ClusterError as error:

@@ -1,7 +1,8 @@
-"""`make deploy` and `make undeploy`: the notes' commands on minikube, one by one, each with a deadline.
+"""This module implements `make deploy` and `make undeploy` for minikube.
 
-The image is built inside of minikube, so nothing is pushed or pulled. Applying twice is applying once; what
-runs already is replaced pod by pod: ZooKeeper's servers first, then the workers, which need their quorum.
+It runs the commands from the course notes one by one, each with a timeout. The image is built inside
+minikube, so it is neither pushed nor pulled. Deploying is idempotent. A running deployment is replaced pod
+by pod: first the ZooKeeper servers, and then the workers, which need ZooKeeper's quorum.
 """
 
 import argparse
@@ -57,7 +58,7 @@ def deploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     """build the image and run it on minikube: three ZooKeeper servers and five workers"""
     profile = arguments.context
     remove = _command("undeploy", profile)
-    run(["kubectl", "version", "--client"], interrupts)  # is it there? Said before minikube starts
+    run(["kubectl", "version", "--client"], interrupts)  # fail early if kubectl is missing
     state = read_state(profile, interrupts)
     if state is State.MISSING:
         usual_mib = SMALL_MEMORY_MIB if arguments.small else MEMORY_MIB
@@ -71,7 +72,7 @@ def deploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     first = min(nodes)  # minikube names it like the profile, and the others after it
     words = ["get", "statefulset/zookeeper", "--ignore-not-found", "-o", "jsonpath={.spec.replicas}"]
     servers = _checked(profile, words, run([*kubectl(profile), *words], interrupts)).output
-    small = servers == "1" if servers else arguments.small  # two new ones would outvote the one with the data
+    small = servers == "1" if servers else arguments.small  # two new servers could outvote the old one
     if small != arguments.small:
         print_to_stderr(f"ZooKeeper keeps its data and its number of servers, {servers}; {remove} ends both")
     build(profile, IMAGE, nodes[first], interrupts)
@@ -81,16 +82,18 @@ def deploy(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     manifests = _checked(profile, words, run(["kubectl", *words], interrupts)).output
     if len(nodes) > 1:
         local = has_local_volumes(profile, interrupts)
-        who = "pods" if local else "workers"
-        print_to_stderr(f"of {len(nodes)} nodes {first} takes all {who}, for their volumes are folders of it")
+        pinned = "pods" if local else "workers"
+        print_to_stderr(
+            f"of {len(nodes)} nodes {first} takes all {pinned}, for their volumes are folders of it"
+        )
         manifests = on_node(first, manifests, zookeeper=local)
     objects = re.split(r"^---\n", manifests, flags=re.MULTILINE)
-    workers = next(one for one in objects if "kind: Deployment\n" in one)
+    workers = next(manifest for manifest in objects if "kind: Deployment\n" in manifest)
     objects.remove(workers)
     _do(profile, ["apply", "-f", "-"], interrupts, given="---\n".join(objects))
     _rollout(profile, "statefulset/zookeeper", "app=zookeeper", interrupts)
     applied = _do(profile, ["apply", "-f", "-"], interrupts, given=workers).output
-    if "deployment.apps/zk-app created" not in applied:  # the same words, another image behind them
+    if "deployment.apps/zk-app created" not in applied:  # the manifest is unchanged, but the image is new
         _do(profile, ["rollout", "restart", "deployment/zk-app"], interrupts)
     _rollout(profile, "deployment/zk-app", "app=zk-app", interrupts)
     print(NEXT.format(profile=profile, undeploy=remove, page=_command("page", profile)))
@@ -143,7 +146,7 @@ def _command(name: str, profile: str, options: str = "") -> str:
 
 def _create(profile: str, memory_mib: int, interrupts: Interrupts) -> None:
     print_to_stderr(f"creating minikube ({profile}) with {memory_mib} MiB; this takes some minutes")
-    # With Docker's engine the notes' `eval $(minikube docker-env)` works, too.
+    # The Docker runtime lets `eval $(minikube docker-env)` from the course notes work, too.
     options = [f"--memory={memory_mib}", "--cpus=2", "--container-runtime=docker"]
     result = run(["minikube", "start", "-p", profile, *options], interrupts, START_S, show=True)
     if result.status == 0:
@@ -172,22 +175,32 @@ def _start_error(profile: str, result: Said) -> MinikubeDownError:
 
 
 def build(profile: str, image: str, runtime: str, interrupts: Interrupts) -> None:
-    """On minikube's first node. Raises ClusterError if it fails: minikube itself ends with 0 then, too.
+    """Build the image on minikube's first node.
 
-    So each build has a label of its own, which makes it another image, and the name has to lead there. (A
-    second name would do on Docker; containerd removes an image with all its names.)
+    minikube can exit with status 0 although the build failed. So each build gets a unique label, which
+    gives the image a new ID, and this function checks that the name refers to a new ID. A second tag would
+    work with Docker, but containerd removes an image together with all its tags.
+
+    Args:
+        profile: The minikube profile.
+        image: The image's name and tag.
+        runtime: The node's container runtime, as returned by ``nodes_of``.
+        interrupts: Ends the wait when a signal arrives.
+
+    Raises:
+        ClusterError: The build failed.
     """
     print_to_stderr(f"building {image} on minikube ({profile}), which runs {runtime}")
     before = image_ids(profile, image, interrupts)
-    # For Docker's own build, or for BuildKit's, which containerd has.
-    spelled = "--build-opt=opt={}:{}" if runtime.startswith("containerd") else "--build-opt={}={}"
-    options = [spelled.format("label", f"build={uuid.uuid4().hex}")]
+    # Docker and BuildKit, which containerd uses, spell build options differently.
+    option_format = "--build-opt=opt={}:{}" if runtime.startswith("containerd") else "--build-opt={}={}"
+    options = [option_format.format("label", f"build={uuid.uuid4().hex}")]
     if mirror := os.environ.get("PIP_INDEX_URL"):
-        options.append(spelled.format("build-arg", f"PIP_INDEX_URL={mirror}"))
+        options.append(option_format.format("build-arg", f"PIP_INDEX_URL={mirror}"))
     words = ["minikube", "-p", profile, "image", "build", "-t", image, *options, str(TOP)]
-    said = run(words, interrupts, BUILD_S, show=True)
-    if said.status != 0 or not image_ids(profile, image, interrupts) - before:
-        raise ClusterError(f"the image can't be built ({said.last_line}): what went wrong stands above")
+    result = run(words, interrupts, BUILD_S, show=True)
+    if result.status != 0 or not image_ids(profile, image, interrupts) - before:
+        raise ClusterError(f"the image can't be built ({result.last_line}): what went wrong stands above")
 
 
 def image_ids(profile: str, image: str, interrupts: Interrupts) -> set[str]:
@@ -204,23 +217,26 @@ def image_ids(profile: str, image: str, interrupts: Interrupts) -> set[str]:
     Raises:
         ClusterError: minikube cannot list its images.
     """
-    said = run(["minikube", "-p", profile, "image", "ls", "--format=json"], interrupts)
+    result = run(["minikube", "-p", profile, "image", "ls", "--format=json"], interrupts)
     try:
-        images = json.loads(said.output)
-        return {one["id"] for one in images if f"docker.io/library/{image}" in (one["repoTags"] or ())}
+        images = json.loads(result.output)
+        return {entry["id"] for entry in images if f"docker.io/library/{image}" in (entry["repoTags"] or ())}
     except (ValueError, LookupError, TypeError) as error:
-        raise ClusterError(f"minikube image ls: {said.reason}") from error
+        raise ClusterError(f"minikube image ls: {result.reason}") from error
 
 
-def _rollout(profile: str, what: str, label: str, interrupts: Interrupts) -> None:
-    print_to_stderr(f"waiting for {what} (at most {ROLLOUT_S} s)")
-    words = [*kubectl(profile), "rollout", "status", what, f"--timeout={ROLLOUT_S}s"]
-    said = run(words, interrupts, ROLLOUT_S + 30.0, show=True)
-    if said.status == 0:
+def _rollout(profile: str, resource: str, label: str, interrupts: Interrupts) -> None:
+    """Wait for a rollout. If it fails, raise ClusterError with a remedy."""
+    print_to_stderr(f"waiting for {resource} (at most {ROLLOUT_S} s)")
+    words = [*kubectl(profile), "rollout", "status", resource, f"--timeout={ROLLOUT_S}s"]
+    result = run(words, interrupts, ROLLOUT_S + 30.0, show=True)
+    if result.status == 0:
         return
     reasons = '{.items[*].status.conditions[?(@.reason=="Unschedulable")].message}'
-    why = run([*kubectl(profile), "get", "pods", "-l", label, "-o", f"jsonpath={reasons}"], interrupts)
-    if "Insufficient memory" in why.output:
+    unschedulable = run(
+        [*kubectl(profile), "get", "pods", "-l", label, "-o", f"jsonpath={reasons}"], interrupts
+    )
+    if "Insufficient memory" in unschedulable.output:
         more, less = _command("deploy", profile, "--memory 6144"), _command("deploy", profile, "--small")
         raise ClusterError(
             f"minikube has not enough memory for all pods: {_command('undeploy', profile)}, then {less} for "
@@ -228,20 +244,23 @@ def _rollout(profile: str, what: str, label: str, interrupts: Interrupts) -> Non
         )
     tool = f"kubectl --context {profile}"
     raise ClusterError(
-        f"{what} isn't ready ({said.reason}): look with {tool} get pods, "
+        f"{resource} isn't ready ({result.reason}): look with {tool} get pods, "
         f"{tool} describe pods -l {label}, {tool} logs -l {label} --all-containers"
     )
 
 
 def _do(profile: str, words: list[str], interrupts: Interrupts, given: str = "") -> Said:
-    said = run([*kubectl(profile), *words], interrupts, DELETE_S + 30.0, show=True, given=given)
-    return _checked(profile, words, said)
+    """Run kubectl with its output shown, and raise ClusterError if it fails."""
+    result = run([*kubectl(profile), *words], interrupts, DELETE_S + 30.0, show=True, given=given)
+    return _checked(profile, words, result)
 
 
-def _checked(profile: str, words: list[str], said: Said) -> Said:
-    if said.status != 0:
-        if name := re.search(r'([\w.]+ "\S+") is invalid: ', said.errors):  # our own are valid
+def _checked(profile: str, words: list[str], result: Said) -> Said:
+    """Return the result of a kubectl command, or raise ClusterError if the command failed."""
+    if result.status != 0:
+        # Our manifests are valid, so this error means a conflict with an existing object.
+        if name := re.search(r'([\w.]+ "\S+") is invalid: ', result.errors):
             remove = _command("undeploy", profile)
             raise ClusterError(f"another {name[1]} is there; if it may go: {remove} first")
-        raise ClusterError(f"kubectl {words[0]}: {said.reason}")
-    return said
+        raise ClusterError(f"kubectl {words[0]}: {result.reason}")
+    return result

@@ -1,7 +1,8 @@
-"""ZooKeeper servers as containers, through the Docker SDK; and what else of ours is on the engine.
+"""This module runs ZooKeeper servers as Docker containers, and manages their networks and clean-up.
 
-Each ensemble has two private networks: one that its servers vote on, and one that carries the published
-ports. Taking a container off the first is a partition that its clients don't notice.
+Each ensemble has two private networks. The servers talk to each other on the first, and the second carries
+the published client ports. Disconnecting a container from the first network partitions it from its peers,
+while its clients stay connected.
 """
 
 import ipaddress
@@ -36,13 +37,14 @@ LABEL = "k8s-zk-lab"  # its value: the supervisor's process id
 HOST_LABEL = "k8s-zk-lab.host"  # several machines may share an engine
 RUN_LABEL = "k8s-zk-lab.run"
 PULL_S = 180.0
-ANSWER_S = 30  # one that listens is there, but may be busy
+ANSWER_S = 30  # an engine that listens may still be busy
 DEFAULT_SOCKET = "unix:///var/run/docker.sock"
 LAB_NETWORK = int(ipaddress.ip_address("198.18.0.0"))
 
 
 @contextmanager
 def engine_errors(doing: str) -> Iterator[None]:
+    """Convert errors of the Docker SDK into an EnsembleError whose message begins with ``doing``."""
     try:
         yield
     except (DockerException, requests.RequestException) as exc:
@@ -50,10 +52,27 @@ def engine_errors(doing: str) -> Iterator[None]:
 
 
 def connect(say: Say = print_to_stderr) -> docker.DockerClient:
-    """The engine that the ``docker`` command uses; this machine's own where that one can't serve us."""
-    meant = os.environ.get("DOCKER_HOST") or _host_of(os.environ.get("DOCKER_CONTEXT"))
-    url = next(one for one in (meant, _host_of(None), DEFAULT_SOCKET) if is_here(one, os.environ))
-    elsewhere = "" if url == meant else f"the Docker engine at {meant} has its ports elsewhere, and "
+    """Return a client for the engine that the ``docker`` command uses.
+
+    If that engine publishes its ports on another machine, this machine's own engine is used instead.
+
+    Args:
+        say: Tells the user when another engine is used.
+
+    Raises:
+        UnavailableError: No engine responds, or this user may not use it.
+    """
+    configured_url = os.environ.get("DOCKER_HOST") or _host_of(os.environ.get("DOCKER_CONTEXT"))
+    url = next(
+        candidate
+        for candidate in (configured_url, _host_of(None), DEFAULT_SOCKET)
+        if is_here(candidate, os.environ)
+    )
+    elsewhere = (
+        ""
+        if url == configured_url
+        else f"the Docker engine at {configured_url} has its ports elsewhere, and "
+    )
     try:
         _knock(url)
         tls = kwargs_from_env().get("tls", False) if url == os.environ.get("DOCKER_HOST") else False
@@ -62,7 +81,7 @@ def connect(say: Say = print_to_stderr) -> docker.DockerClient:
     except PermissionError as exc:
         remedy = "`sudo usermod -aG docker $USER`, then log in again"
         raise UnavailableError(f"this user may not use the Docker engine at {url}: {remedy}") from exc
-    # The SDK's own RequestException is an OSError; an address that is none is a ValueError.
+    # The SDK's RequestException is an OSError. An invalid address raises ValueError.
     except (OSError, DockerException, ValueError) as exc:
         raise UnavailableError(
             f"{elsewhere}no Docker engine answers at {url}: is Docker started? ({_one_line(exc)})"
@@ -73,16 +92,17 @@ def connect(say: Say = print_to_stderr) -> docker.DockerClient:
 
 
 def is_here(url: str, environ: Mapping[str, str]) -> bool:
-    """Whether a port that the engine publishes on its loopback is on this machine's.
+    """Return whether the engine at ``url`` publishes loopback ports on this machine.
 
-    Not with minikube's, even if the engine itself is reached there; `minikube docker-env` leaves a mark.
+    minikube's engine does not, even if it is reached through a loopback address. It is recognized by a
+    variable that `minikube docker-env` sets.
     """
     by_network = url.startswith(("tcp://127.", "tcp://localhost"))
     return url.startswith("unix:") or (by_network and not environ.get("MINIKUBE_ACTIVE_DOCKERD"))
 
 
 def _host_of(context: str | None) -> str:
-    """Where a context of the ``docker`` command leads; None: the current one."""
+    """Return the engine URL of a Docker context. None means the current context."""
     name = context or get_current_context_name()
     try:
         found = json.loads(Path(get_meta_file(name)).read_text(encoding="utf-8"))
@@ -92,15 +112,25 @@ def _host_of(context: str | None) -> str:
 
 
 def _knock(url: str) -> None:
-    """Raises OSError where nothing listens: the SDK would leave its socket to the garbage collector."""
+    """Raise OSError if nothing listens on a Unix socket. The SDK would leak its socket in that case."""
     if url.startswith("unix:"):
-        with socket.socket(socket.AF_UNIX) as door:
-            door.settimeout(ANSWER_S)
-            door.connect(url.removeprefix("unix:").removeprefix("//"))
+        with socket.socket(socket.AF_UNIX) as probe:
+            probe.settimeout(ANSWER_S)
+            probe.connect(url.removeprefix("unix:").removeprefix("//"))
 
 
 def ensure_image(engine: docker.DockerClient, image: str, say: Say, sleep: Sleep) -> None:
-    """Have the image, if need be by pulling it: in a thread, for the SDK's pull has no deadline."""
+    """Pull the image unless it is present. The pull runs in a thread, because the SDK has no timeout.
+
+    Args:
+        engine: The Docker client.
+        image: The image's name and tag.
+        say: Prints a line for the user.
+        sleep: Called while waiting, so that a signal can stop the wait.
+
+    Raises:
+        UnavailableError: The pull failed, or took longer than PULL_S.
+    """
     try:
         engine.images.get(image)
         return
@@ -125,8 +155,8 @@ def ensure_image(engine: docker.DockerClient, image: str, say: Say, sleep: Sleep
 
 
 def _pull(engine: docker.DockerClient, image: str) -> None:
-    """With the user's login, if it can be read: in WSL2 the program that knows it is often out of reach."""
-    with warnings.catch_warnings(action="ignore"):  # which the SDK says, too
+    """Pull with the user's login, or anonymously if the credential helper fails, as it often does in WSL2."""
+    with warnings.catch_warnings(action="ignore"):  # the SDK also warns about that failure
         try:
             engine.images.pull(image)
         except DockerException as exc:
@@ -136,13 +166,23 @@ def _pull(engine: docker.DockerClient, image: str) -> None:
 
 
 def labels_of(run: str) -> dict[str, str]:
+    """Return the labels that mark a Docker object as belonging to this process, machine and run."""
     return {LABEL: str(os.getpid()), HOST_LABEL: socket.gethostname(), RUN_LABEL: run}
 
 
 def network(engine: docker.DockerClient, run: str, name: str) -> Network:
-    """A bridge in 198.18.0.0/15, which RFC 2544 keeps for laboratories: Docker's own pools are few.
+    """Create a bridge network in 198.18.0.0/15, and return it.
 
-    The peers' one is internal, so Docker never publishes ports through it and may take it away.
+    RFC 2544 reserves that range for test networks. Docker's own address pools are few. The "peers" network
+    is internal, so Docker never publishes ports through it, and a container can be disconnected from it.
+
+    Args:
+        engine: The Docker client.
+        run: The name of this run, which prefixes the network's name.
+        name: The network's purpose, such as "peers" or "clients".
+
+    Raises:
+        UnavailableError: No free subnet was found.
     """
     for _ in range(20):
         subnet = ipaddress.ip_network((LAB_NETWORK + 16 * random.randrange(2**13), 28))
@@ -161,7 +201,7 @@ def network(engine: docker.DockerClient, run: str, name: str) -> Network:
 
 
 def remove(engine: docker.DockerClient, label: str) -> None:
-    """Remove what carries the label: also what a half-failed start has left unreported."""
+    """Remove all containers, networks and volumes with this label, including those of a failed start."""
     with engine_errors("removing containers"):
         for container in engine.containers.list(all=True, filters={"label": label}, ignore_removed=True):
             with suppress(NotFound):
@@ -175,11 +215,11 @@ def remove(engine: docker.DockerClient, label: str) -> None:
 
 
 def sweep(engine: docker.DockerClient) -> None:
-    """Remove what supervisors that were killed on this machine have left behind."""
-    mine: dict[str, str | list[str] | bool] = {"label": f"{HOST_LABEL}={socket.gethostname()}"}
-    containers = engine.containers.list(all=True, filters=mine, ignore_removed=True)
+    """Remove the Docker objects that killed supervisors on this machine have left behind."""
+    host_filter: dict[str, str | list[str] | bool] = {"label": f"{HOST_LABEL}={socket.gethostname()}"}
+    containers = engine.containers.list(all=True, filters=host_filter, ignore_removed=True)
     found = [container.labels for container in containers]
-    found += [network.attrs["Labels"] for network in engine.networks.list(filters=mine)]
+    found += [network.attrs["Labels"] for network in engine.networks.list(filters=host_filter)]
     for run in {labels[RUN_LABEL] for labels in found if not _alive(int(labels[LABEL]))}:
         with suppress(EnsembleError):  # another supervisor may be sweeping, too
             remove(engine, f"{RUN_LABEL}={run}")
@@ -194,9 +234,9 @@ def _alive(pid: int) -> bool:
 
 
 def _one_line(error: Exception) -> str:
-    """The engine's own words, if there are any."""
-    words = error.explanation if isinstance(error, APIError) and error.explanation else error
-    return " ".join(str(words).split())
+    """Return the error as one line, preferring the engine's own explanation."""
+    message = error.explanation if isinstance(error, APIError) and error.explanation else error
+    return " ".join(str(message).split())
 
 
 # -- servers --
@@ -205,7 +245,10 @@ IMAGE = "zookeeper:3.9"
 
 
 class DockerServer(Server):
-    """A container. Its pid is the engine's: on a Mac or on Windows it belongs to Docker's own machine."""
+    """A ZooKeeper server in a container.
+
+    Its pid is a process ID on the engine's machine. On macOS and Windows, that is Docker's virtual machine.
+    """
 
     def __init__(self, index: int, port: int, container: Container, peers: Network, address: str) -> None:
         super().__init__(index, f"127.0.0.1:{port}", container.name)
@@ -218,10 +261,11 @@ class DockerServer(Server):
             return self._status() not in ("created", "running", "restarting")
 
     def send(self, signum: signal.Signals) -> None:
-        """To the server, the container's only process.
+        """Send a signal to the server, which is the container's only process.
 
-        Not Docker's own pause: on a busy machine the kernel may take too long to freeze a container, and runc
-        (1.1 to 1.5, cgroup v2) then leaves it frozen while Docker holds it for running, and won't thaw it.
+        Pausing uses a signal instead of `docker pause`. On a busy machine the kernel may take too long to
+        freeze a container. runc (1.1 to 1.5, cgroup v2) then leaves it frozen, while Docker considers it
+        running and will not unfreeze it.
         """
         with self._order(signum.name):
             if self._status() == "running":
@@ -254,6 +298,7 @@ class DockerServer(Server):
 
     @contextmanager
     def _order(self, verb: str) -> Iterator[None]:
+        """Wrap a Docker call: convert its errors, and refresh ``pid`` afterwards."""
         with engine_errors(f"{verb} of server {self.index}"):
             yield
             self._status()
@@ -269,16 +314,26 @@ class DockerServer(Server):
 
 
 def look() -> str:
-    """What there is. Starts and pulls nothing; raises UnavailableError, with what would help."""
+    """Describe the Docker engine and whether it has the image, without starting or pulling anything.
+
+    Raises:
+        EnsembleError: The engine cannot be used. An UnavailableError names the remedy.
+    """
     image = os.environ.get("LAB_IMAGE", IMAGE)
     notes: list[str] = []
     with engine_errors("Docker refuses"), closing(connect(notes.append)) as engine:
-        there = engine.images.list(image)
-    return "; ".join([f"a Docker engine, {'with' if there else 'which has yet to pull'} {image}", *notes])
+        has_image = engine.images.list(image)
+    return "; ".join([f"a Docker engine, {'with' if has_image else 'which has yet to pull'} {image}", *notes])
 
 
 def start(count: int, say: Say, sleep: Sleep) -> Ensemble:
-    """Start `count` containers and wait until they form an ensemble; on failure, leave nothing behind."""
+    """Start ``count`` containers and return them once they form an ensemble. On failure, remove them.
+
+    Args:
+        count: The number of servers.
+        say: Prints a line for the user.
+        sleep: Called while waiting, so that a signal can stop the wait.
+    """
     image = os.environ.get("LAB_IMAGE", IMAGE)  # for a mirror, or another version
     run = f"{LABEL}-{uuid.uuid4().hex[:8]}"
     with engine_errors("Docker refuses"), ExitStack() as undo:
@@ -298,11 +353,11 @@ def start(count: int, say: Say, sleep: Sleep) -> Ensemble:
 def _server(
     engine: docker.DockerClient, image: str, run: str, index: int, count: int, networks: list[Network]
 ) -> DockerServer:
-    """Create and start one server, on another port if that one was taken meanwhile."""
+    """Create and start one server. Retry with another port if the chosen port was taken meanwhile."""
     peers, clients = networks
     peers.reload()
     subnet = ipaddress.ip_network(peers.attrs["IPAM"]["Config"][0]["Subnet"])
-    # Fixed addresses, not names: Java remembers what a name meant, also after the network has changed.
+    # Use fixed addresses, because Java caches name lookups even after the network has changed.
     addresses = {number: str(subnet[number + 1]) for number in range(1, count + 1)}
     for attempt in range(1, 4):
         (port,) = free_ports(1)
@@ -327,10 +382,10 @@ def _server(
 
 
 def _environment(index: int, addresses: dict[int, str]) -> dict[str, str]:
-    """The official image's variables. It writes ZOO_CFG_EXTRA after its own defaults, and the last counts."""
+    """Return the official image's variables. ZOO_CFG_EXTRA is written last, so it overrides defaults."""
     settings = {
         "ZOO_MY_ID": str(index),
-        # A server that restarts while it is cut off has no address of its own to listen on: any will do.
+        # A server that restarts while partitioned lacks its peer address, so it listens on all addresses.
         "ZOO_CFG_EXTRA": " ".join([*ensemble.CONFIGURATION, "quorumListenOnAllIPs=true"]),
         "SERVER_JVMFLAGS": " ".join(ensemble.JVM_FLAGS),
     }

@@ -1,8 +1,9 @@
-"""ZooKeeper servers as Java processes of this machine, loopback only, each in a directory of its own.
+"""This module runs ZooKeeper servers as local Java processes, on the loopback interface only.
 
-What a partition means here: all traffic between two servers runs through relays (lab/relays.py), and those
-of one server stop carrying. Limits: the relays belong to the supervisor, so they add two hops on the
-loopback to every vote (a fraction of a millisecond), and "the network" is gone when the supervisor is.
+Each server has its own directory. All traffic between two servers passes through relays (lab/relays.py),
+and a partition blocks the relays of one server. The relays run in the supervisor, which has two
+consequences. They add two loopback hops to every vote, a fraction of a millisecond. And the network
+between the servers disappears when the supervisor exits.
 """
 
 import signal
@@ -20,10 +21,10 @@ from lab.relays import Relays
 
 MAIN_CLASS = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 END_S = 10.0  # for a process to end after a signal
-# A client port may be taken between our choice and the server's (the others are bound later still).
+# Attempts to start. A port may be taken after it is chosen and before the server binds it.
 STARTS = 3
 
-# Which of the two ZooKeeper reads depends on its release: log4j up to 3.7 and Debian's 3.8, else logback.
+# ZooKeeper up to 3.7 and Debian's 3.8 read the log4j configuration. Later releases read logback's.
 LOG4J = """log4j.rootLogger=WARN, CONSOLE
 log4j.appender.CONSOLE=org.apache.log4j.ConsoleAppender
 log4j.appender.CONSOLE.layout=org.apache.log4j.PatternLayout
@@ -40,7 +41,13 @@ LOGBACK = """<configuration>
 
 @dataclass(frozen=True)
 class Ports:
-    """Where one server listens."""
+    """The ports on which one server listens.
+
+    Attributes:
+        client: The port for clients.
+        quorum: The port on which followers connect to this server when it is the leader.
+        election: The port for leader election.
+    """
 
     client: int
     quorum: int
@@ -48,7 +55,13 @@ class Ports:
 
 
 class JavaServer(Server):
-    """A process. It has a session of its own, so Ctrl-C at the terminal ends the supervisor and not it."""
+    """A ZooKeeper server in a Java process.
+
+    The process has its own session, so Ctrl-C at the terminal reaches only the supervisor.
+
+    Attributes:
+        directory: The folder with the server's configuration, data and log.
+    """
 
     def __init__(
         self, index: int, port: int, install: Install, den: GuardedDirectory, relays: Relays
@@ -66,7 +79,7 @@ class JavaServer(Server):
 
     def send(self, signum: signal.Signals) -> None:
         if self._process is not None:
-            self._process.send_signal(signum)  # which does nothing to one that has ended
+            self._process.send_signal(signum)  # does nothing if the process has exited
 
     def end(self, signum: signal.Signals) -> None:
         if self._process is not None:
@@ -97,7 +110,13 @@ class JavaServer(Server):
 
 
 def start(count: int, say: Say, sleep: Sleep) -> Ensemble:
-    """Start `count` processes and wait until they form an ensemble; on failure, leave nothing behind."""
+    """Start ``count`` processes and return them once they form an ensemble. On failure, remove them.
+
+    Args:
+        count: The number of servers.
+        say: Prints a line for the user.
+        sleep: Called while waiting, so that a signal can stop the wait.
+    """
     install = find_or_install(say, sleep)
     for attempt in range(1, STARTS + 1):
         try:
@@ -110,12 +129,12 @@ def start(count: int, say: Say, sleep: Sleep) -> Ensemble:
 
 def _start_once(count: int, install: Install, sleep: Sleep) -> Ensemble:
     with ExitStack() as undo:
-        den = undo.enter_context(GuardedDirectory())
+        workdir = undo.enter_context(GuardedDirectory())
         relays = Relays()
         undo.callback(relays.close)
         numbers = free_ports(3 * count)
         ports = {index: Ports(*numbers[3 * index - 3 : 3 * index]) for index in range(1, count + 1)}
-        servers = [JavaServer(index, ports[index].client, install, den, relays) for index in ports]
+        servers = [JavaServer(index, ports[index].client, install, workdir, relays) for index in ports]
         views = _views(ports, relays)
         for server in servers:
             _furnish(server, ports[server.index], views[server.index])
@@ -129,7 +148,7 @@ def _start_once(count: int, install: Install, sleep: Sleep) -> Ensemble:
 
 
 def _views(ports: Mapping[int, Ports], relays: Relays) -> dict[int, list[str]]:
-    """For each server the addresses of all: its own as it is, the others' where its relays to them listen."""
+    """Return each server's ``server.N`` lines: its own real address, and relay addresses for its peers."""
     pairs = [(caller, callee) for caller in ports for callee in ports if caller != callee]
     quorum = {pair: relays.between(*pair, ports[pair[1]].quorum) for pair in pairs}
     election = {pair: relays.between(*pair, ports[pair[1]].election) for pair in pairs}
@@ -145,7 +164,7 @@ def _views(ports: Mapping[int, Ports], relays: Relays) -> dict[int, list[str]]:
 
 
 def _furnish(server: JavaServer, ports: Ports, view: list[str]) -> None:
-    """Its directory: configuration, number, how to log, and room for data."""
+    """Create the server's directory, with its configuration, ID, logging settings and data folder."""
     own = ["dataDir=data", f"clientPort={ports.client}", "clientPortAddress=127.0.0.1"]
     lines = [*own, *ensemble.CONFIGURATION, *(view if len(view) > 1 else [])]
     (server.directory / "data").mkdir(parents=True)

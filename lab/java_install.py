@@ -1,4 +1,4 @@
-"""Finding a ZooKeeper that Java can run, or installing Debian's."""
+"""This module finds a ZooKeeper installation that Java can run, or installs Debian's package."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from lab.ensemble import Say, Sleep, UnavailableError
 from lab.prepare import user_agrees_to_run
 
 DEBIAN_JARS = Path("/usr/share/java")
-# zookeeper.jar names in its manifest all that it needs, except somewhere to write its log.
+# The manifest of zookeeper.jar lists all dependencies except a logging backend.
 DEBIAN_NEEDS = ("zookeeper", "slf4j-log4j12", "log4j-1.2")
 BREW_HOMES = ("/opt/homebrew/opt", "/usr/local/opt", "/home/linuxbrew/.linuxbrew/opt")
 INSTALL_S = 600.0
@@ -25,13 +25,19 @@ _CANDIDATE = re.compile(r"Candidate: (?:\d+:)?(\d+)\.(\d+)")
 
 @dataclass(frozen=True)
 class Install:
-    """What to start, and what of."""
+    """A ZooKeeper installation.
+
+    Attributes:
+        java: The command that starts Java.
+        class_path: The jars of ZooKeeper and its dependencies, as a Java class path.
+    """
 
     java: str
     class_path: str
 
     @property
     def folder(self) -> Path:
+        """The folder of the first jar, for messages."""
         return Path(self.class_path.partition(os.pathsep)[0]).parent
 
 
@@ -51,13 +57,17 @@ def find_or_install(say: Say, sleep: Sleep = time.sleep) -> Install:
     if command and user_agrees_to_run(command, sleep):
         say(f"installing Debian's ZooKeeper: {command}")
         _apt(["apt-get", "update", "-qq"], sleep)
-        if _apt_command():  # it knows today's version now
+        if _apt_command():  # check the version again with the updated package lists
             _apt([*command.split(), "-qq"], sleep)
     return look()
 
 
 def look() -> Install:
-    """The install on this machine. Changes nothing; raises UnavailableError, with what would help."""
+    """Return this machine's ZooKeeper installation, without installing anything.
+
+    Raises:
+        UnavailableError: There is no usable installation. The message names the remedy.
+    """
     if (found := find()) is not None:
         return found
     if unfit := _unfit():
@@ -70,7 +80,7 @@ def look() -> Install:
 
 
 def find() -> Install | None:
-    """ZOOKEEPER_HOME first, if it is set. Then Debian's package, then Homebrew's."""
+    """Return the first usable installation, or None. The order is ZOOKEEPER_HOME, Debian, Homebrew."""
     jars = next(filter(_fits, _places().values()), None)
     java = _find_java() if jars else None
     return Install(java, os.pathsep.join(map(str, jars))) if java and jars else None
@@ -82,7 +92,7 @@ def _by_hand() -> str:
 
 
 def _apt_command() -> str | None:
-    """What installs Debian's ZooKeeper; None: this is no Debian, or its ZooKeeper is too old."""
+    """Return the command that installs Debian's ZooKeeper, or None if there is none or it is too old."""
     if not Path("/etc/debian_version").exists() or shutil.which("apt-get") is None or _is_candidate_old():
         return None
     packages = "zookeeper" if _find_java() else "zookeeper default-jre-headless"
@@ -90,11 +100,13 @@ def _apt_command() -> str | None:
 
 
 def _is_candidate_old() -> bool:
-    """Whether apt knows which version it would install, and that is older than LEAST."""
+    """Return whether apt would install a version older than LEAST. Return False if apt does not know."""
     words, plain = ["apt-cache", "policy", "zookeeper"], {**os.environ, "LC_ALL": "C"}
     with suppress(OSError, subprocess.SubprocessError):
-        said = subprocess.run(words, env=plain, capture_output=True, text=True, timeout=20, check=True).stdout
-        found = _CANDIDATE.search(said)
+        output = subprocess.run(
+            words, env=plain, capture_output=True, text=True, timeout=20, check=True
+        ).stdout
+        found = _CANDIDATE.search(output)
         return found is not None and (int(found[1]), int(found[2])) < LEAST
     return False
 
@@ -106,7 +118,7 @@ def _find_java() -> str | None:
 
 
 def _runs(java: str) -> bool:
-    """A Mac has a `java` that only says where to get one, so look whether it works."""
+    """Return whether this Java works. macOS has a `java` stub that only says where to get Java."""
     with suppress(OSError, subprocess.SubprocessError):
         words = [java, "-version"]
         subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, timeout=20, check=True)
@@ -115,7 +127,7 @@ def _runs(java: str) -> bool:
 
 
 def _places() -> dict[Path, list[Path]]:
-    """Where a ZooKeeper is, or is said to be, in the order of preference; and its jars."""
+    """Return the possible installations with their jars, in order of preference."""
     places: dict[Path, list[Path]] = {}
     if home := os.environ.get("ZOOKEEPER_HOME"):
         places[Path(home)] = _apache_jars(Path(home))
@@ -134,7 +146,7 @@ def _unfit() -> list[Path]:
 
 
 def _fits(jars: list[Path]) -> bool:
-    """Whether the server among them is new enough."""
+    """Return whether the jars contain a ZooKeeper server of at least version LEAST."""
     for jar in jars:
         if jar.name.startswith("zookeeper"):
             with suppress(OSError, BadZipFile), ZipFile(jar) as classes:
@@ -152,13 +164,13 @@ def _apt(command: list[str], sleep: Sleep) -> None:
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
-        start_new_session=True,  # Ctrl-C must not tear it apart; we end it ourselves
+        start_new_session=True,  # Ctrl-C must not reach apt; it is terminated below
     ) as process:
         try:
             while process.poll() is None and time.monotonic() < deadline:
                 sleep(0.1)
         finally:
-            process.terminate()  # of no effect on one that has ended
+            process.terminate()  # does nothing if apt has exited
             _, errors = process.communicate(timeout=60)
     if process.returncode != 0:
         last = errors.decode(errors="replace").strip().splitlines()[-1:] or ["no reason given"]

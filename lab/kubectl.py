@@ -1,6 +1,7 @@
-"""The tools of a cluster: run with a deadline, ended after a signal, and read to the end.
+"""This module runs kubectl, minikube and other tools with a timeout, and stops them when a signal arrives.
 
-What a tool says goes to standard error while it says it, and is kept: a failure's reason is in there.
+A tool's output is always captured, because it contains the reason for a failure. It can also be copied to
+standard error as it appears.
 """
 
 import json
@@ -23,20 +24,26 @@ WHERE = {
 TICK_S = 0.05
 END_S = 5.0  # for a tool to end after SIGTERM
 NAMESPACE = "default"  # the one that storage.yaml and rbac.yaml name
-ASK_S = 30.0  # for a question to the cluster
+ASK_S = 30.0  # default timeout of a command
 
 
 class ClusterError(Exception):
-    """The cluster, or a tool for it, is not as needed. One line that says what to do."""
+    """The cluster or one of its tools is not in the required state. The message is one line with a remedy."""
 
 
 class TooSlow(ClusterError):
-    """A tool, or what was waited for, has taken its time: nobody knows how it would have ended."""
+    """A tool or a wait has timed out, so its outcome is unknown."""
 
 
 @dataclass(frozen=True)
 class Said:
-    """How a tool ended, and all that it said."""
+    """The result of running a tool.
+
+    Attributes:
+        status: The exit status.
+        output: The standard output.
+        errors: The standard error.
+    """
 
     status: int
     output: str
@@ -44,6 +51,7 @@ class Said:
 
     @property
     def last_line(self) -> str:
+        """The last line of standard output, or else of standard error, or else the exit status."""
         lines = (self.errors + self.output).strip().splitlines()
         return lines[-1].strip() if lines else f"status {self.status}"
 
@@ -60,25 +68,29 @@ class Said:
 
 
 def context_of(environ: Mapping[str, str]) -> str:
-    """minikube names a cluster's context like its profile."""
+    """Return the default kubectl context. minikube names the context after its profile."""
     return environ.get("MINIKUBE_PROFILE") or "minikube"
 
 
 def kubectl(context: str) -> list[str]:
-    """The beginning of every kubectl command: the cluster is always named, so no other is ever changed."""
+    """Return the first words of a kubectl command. They name the context, so no other cluster is changed."""
     return ["kubectl", "--context", context, "--namespace", NAMESPACE]
 
 
 def nodes_of(context: str, interrupts: Interrupts) -> dict[str, str]:
-    """Those that take pods, each with its runtime: ``docker://28.4.0``. Raises ClusterError if none does."""
-    said = run(["kubectl", "--context", context, "get", "nodes", "-o", "json"], interrupts)
+    """Return the nodes that accept pods, each with its container runtime, such as ``docker://28.4.0``.
+
+    Raises:
+        ClusterError: No node accepts pods.
+    """
+    result = run(["kubectl", "--context", context, "get", "nodes", "-o", "json"], interrupts)
     try:
         nodes = {
             str(node["metadata"]["labels"]["kubernetes.io/hostname"]): str(
                 node["status"]["nodeInfo"]["containerRuntimeVersion"]
             )
-            for node in json.loads(said.output)["items"]
-            # minikube says that it is done before its node is ready.
+            for node in json.loads(result.output)["items"]
+            # minikube reports success before its node is ready.
             if {taint["key"] for taint in node["spec"].get("taints", ())} <= {"node.kubernetes.io/not-ready"}
         }
     except (ValueError, LookupError, TypeError):
@@ -89,17 +101,23 @@ def nodes_of(context: str, interrupts: Interrupts) -> dict[str, str]:
 
 
 def has_local_volumes(context: str, interrupts: Interrupts) -> bool:
-    """Whether new volumes are folders of the first node, as minikube's own storage class makes them."""
+    """Return whether new volumes are folders on the first node, as with minikube's own storage class."""
     default = r'?(@.metadata.annotations.storageclass\.kubernetes\.io/is-default-class=="true")'
     words = ["get", "storageclass", "-o", f"jsonpath={{.items[{default}].provisioner}}"]
     return "k8s.io/minikube-hostpath" in run([*kubectl(context), *words], interrupts).output
 
 
 def on_node(node: str, manifests: str, *, zookeeper: bool) -> str:
-    """The same, with all workers on one node, for ``/shared`` is a folder of it; and ZooKeeper, if asked."""
-    # The one stands in every pod's specification, the other in the workers'.
-    place = f"\n      {'enableServiceLinks' if zookeeper else 'serviceAccountName'}: "
-    return manifests.replace(place, f'\n      nodeSelector: {{kubernetes.io/hostname: "{node}"}}{place}')
+    """Return the manifests with all workers pinned to one node, because ``/shared`` is a folder on it.
+
+    Args:
+        node: The node's host name.
+        manifests: The YAML that kustomize has produced.
+        zookeeper: Whether to pin the ZooKeeper servers, too.
+    """
+    # enableServiceLinks appears in every pod specification, and serviceAccountName only in the workers'.
+    anchor = f"\n      {'enableServiceLinks' if zookeeper else 'serviceAccountName'}: "
+    return manifests.replace(anchor, f'\n      nodeSelector: {{kubernetes.io/hostname: "{node}"}}{anchor}')
 
 
 def run(
@@ -107,10 +125,22 @@ def run(
     interrupts: Interrupts,
     deadline_s: float = ASK_S,
     *,
-    show: bool = False,  # what it says is for the user, too
+    show: bool = False,
     given: str = "",
 ) -> Said:
-    """Run a tool to its end. Raises ClusterError if it isn't there, TooSlow if it takes too long."""
+    """Run a tool to completion, and return its exit status and output.
+
+    Args:
+        command: The program and its arguments.
+        interrupts: Ends the wait when a signal arrives.
+        deadline_s: The timeout in seconds.
+        show: Whether to copy the tool's output to standard error as it appears.
+        given: The text for the tool's standard input.
+
+    Raises:
+        ClusterError: The tool is not installed.
+        TooSlow: The tool did not exit in time.
+    """
     if shutil.which(command[0]) is None:
         raise ClusterError(f"{command[0]} isn't installed: {WHERE.get(command[0], 'install it')}")
     with TemporaryFile("w+") as stdin:  # not a pipe, which would have to be filled while the tool reads it
@@ -130,16 +160,28 @@ def run(
 
 
 class OutputReader:
-    """Reads to the end what a tool says, in a thread of its own, so that it never waits for us."""
+    """Reads a tool's output in a thread, so that the tool never blocks on a full pipe.
+
+    Args:
+        stream: The pipe to read.
+        show: Whether to copy each line to standard error.
+        keep: How many lines to keep from the start of the output. None keeps all.
+
+    Attributes:
+        lines: The lines kept so far.
+    """
 
     def __init__(self, stream: IO[str], show: bool = False, keep: int | None = None) -> None:
-        self.lines: list[str] = []  # all, or the first of them
+        self.lines: list[str] = []
         self._keep = keep
         self._thread = threading.Thread(target=self._listen, args=(stream, show), daemon=True)
         self._thread.start()
 
     def heard(self) -> str:
-        """All of it, once the tool has ended. (A child of its own may hold the pipe for longer.)"""
+        """Return the kept output after the tool has exited.
+
+        This waits at most END_S, because a child of the tool may keep the pipe open.
+        """
         self._thread.join(END_S)
         return "".join(self.lines)
 

@@ -1,8 +1,8 @@
-"""`make page`: one local port that always leads to the master's pod.
+"""This module implements `make page`, which forwards one local port to the pod of the current master.
 
-`kubectl port-forward svc/master-service` picks a pod when it starts and ends with it. So here each master
-gets a port-forward of its own. In front of them stands the forwarder of `make lab`, where clients wait
-for the next one.
+`kubectl port-forward svc/master-service` picks a pod when it starts, and exits when that pod is gone. So
+this module starts a new port-forward for each master. Clients connect to the same forwarder as in `make
+lab`, which makes them wait for the next master.
 """
 
 import argparse
@@ -26,30 +26,43 @@ from lab.interrupts import KILL, Interrupted, Interrupts, end
 from lab.kubectl import END_S, ClusterError, OutputReader, TooSlow, context_of, kubectl, run
 from lab.minikube import State, down_error, read_state
 
-SELECTOR = "app=zk-app,role=master"  # as master-service has it
-PORT = 5000  # the one that master-service leads to
-LOOK_S = 2.0  # between two looks for the master ...
+SELECTOR = "app=zk-app,role=master"  # the selector of master-service
+PORT = 5000  # the target port of master-service
+LOOK_S = 2.0  # interval between polls for the master ...
 LOOK_SOON_S = 0.5  # ... and while there is no master
 FIRST_MASTER_S = 120.0  # after minikube start, all pods start at once
-SILENCE_S = 60.0  # without an answer of the cluster
-TUNNEL_S = 10.0  # for a port-forward to say its port
+SILENCE_S = 60.0  # how long the cluster may fail to respond
+TUNNEL_S = 10.0  # for a port-forward to print its port
 
 _WHITE_ON_BLACK, _DEFAULT_COLOURS = "\x1b[97;40m", "\x1b[0m"
 _FORWARDING = re.compile(r"Forwarding from 127\.0\.0\.1:(\d+) ->")
 
 
 def masters_in(pods: dict[str, Any]) -> set[str]:
-    """Those of kubectl's list that the service would lead to: ready, and not about to go."""
+    """Return the names of the pods that the service would route to: those ready and not terminating.
+
+    Args:
+        pods: The parsed output of ``kubectl get pods -o json``.
+    """
     return {
         pod["metadata"]["name"]
         for pod in pods.get("items", [])
-        for one in pod.get("status", {}).get("conditions", [])
-        if (one["type"], one["status"]) == ("Ready", "True") and "deletionTimestamp" not in pod["metadata"]
+        for condition in pod.get("status", {}).get("conditions", [])
+        if (condition["type"], condition["status"]) == ("Ready", "True")
+        and "deletionTimestamp" not in pod["metadata"]
     }
 
 
 def chosen(masters: Collection[str], before: Collection[str], current: str | None) -> str | None:
-    """The master to lead to. A deposed one may keep its label for a while, so the newest label wins."""
+    """Return the pod to forward to, or None if there is no master.
+
+    A deposed master may keep its label for a while, so a newly labelled pod is preferred.
+
+    Args:
+        masters: The pods that have the master label now.
+        before: The pods that had it at the previous poll.
+        current: The pod that is being forwarded to, if any.
+    """
     new = sorted(set(masters) - set(before))
     if new:
         return new[0]
@@ -57,7 +70,12 @@ def chosen(masters: Collection[str], before: Collection[str], current: str | Non
 
 
 class Tunnel:
-    """A port-forward to one pod."""
+    """A `kubectl port-forward` process for one pod.
+
+    Attributes:
+        pod: The pod's name.
+        port: The local port. None if the port-forward did not start, for example because the pod is gone.
+    """
 
     def __init__(self, context: str, pod: str, interrupts: Interrupts) -> None:
         self.pod = pod
@@ -66,28 +84,30 @@ class Tunnel:
             command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
         )
         assert self._process.stdout is not None
-        # It says something of every connection; the first lines have the port.
+        # kubectl prints a line for every connection. Only the first lines, with the port, are needed.
         self._output = OutputReader(self._process.stdout, keep=10)
         try:
             interrupts.until(lambda: self._port() or not self.open, TUNNEL_S, 0.05)
-            self.port = self._port() if self.open else None  # None: the pod may be gone
+            self.port = self._port() if self.open else None
         except BaseException:
             self.close()
             raise
 
     @property
     def open(self) -> bool:
+        """Whether the port-forward process is still running."""
         return self._process.poll() is None
 
     def close(self) -> None:
+        """Stop the port-forward process."""
         end(self._process, signal.SIGTERM, KILL, within_s=END_S)
 
     def _port(self) -> int | None:
-        return next((int(fits[1]) for fits in map(_FORWARDING.match, self._output.lines) if fits), None)
+        return next((int(match[1]) for match in map(_FORWARDING.match, self._output.lines) if match), None)
 
 
 class Guide:
-    """Keeps the forwarder pointed at the master, and prints which pod that is."""
+    """Tracks the master's pod, keeps the forwarder pointed at it, and prints each change."""
 
     def __init__(self, context: str, forwarder: Forwarder, interrupts: Interrupts) -> None:
         self._context = context
@@ -98,7 +118,11 @@ class Guide:
         self._heard = time.monotonic()
 
     def tend(self) -> bool:
-        """Look once; says whether a pod leads. Raises ClusterError when the cluster is silent for long."""
+        """Poll the cluster once, and return whether the port is forwarded to a master.
+
+        Raises:
+            ClusterError: The cluster has not responded for SILENCE_S, or its response is not JSON.
+        """
         if (pods := self._look()) is not None:
             self._follow(masters_in(pods))
         return self._tunnel is not None
@@ -114,13 +138,14 @@ class Guide:
             self._lead_to(wanted)
 
     def close(self) -> None:
+        """Stop the current port-forward. Clients wait until there is a new one."""
         self._forwarder.point_to(None)
         if self._tunnel:
             self._tunnel.close()
             self._tunnel = None
 
     def wait(self) -> None:
-        """Until it is time to look again: at once when the port-forward has ended."""
+        """Wait until the next poll is due. Return early if the port-forward exits."""
         tunnel = self._tunnel
         self._interrupts.until(lambda: tunnel and not tunnel.open, LOOK_S if tunnel else LOOK_SOON_S)
 
@@ -134,23 +159,26 @@ class Guide:
         print_to_stderr(f"{pod} leads")
 
     def _look(self) -> dict[str, Any] | None:
-        said = run([*kubectl(self._context), "get", "pods", "-l", SELECTOR, "-o", "json"], self._interrupts)
-        if said.status == 0:
+        result = run([*kubectl(self._context), "get", "pods", "-l", SELECTOR, "-o", "json"], self._interrupts)
+        if result.status == 0:
             self._heard = time.monotonic()
             try:
-                pods = json.loads(said.output)
+                pods = json.loads(result.output)
             except ValueError as exc:
-                raise ClusterError(f"kubectl get pods -o json answers no JSON: {said.last_line}") from exc
+                raise ClusterError(f"kubectl get pods -o json answers no JSON: {result.last_line}") from exc
             return pods if isinstance(pods, dict) else {}
         if time.monotonic() - self._heard > SILENCE_S:
             _raise_if_minikube_is_down(self._context, self._interrupts)
-            raise ClusterError(f"the cluster has been silent for {SILENCE_S:g} s ({said.reason})")
+            raise ClusterError(f"the cluster has been silent for {SILENCE_S:g} s ({result.reason})")
         return None
 
 
 def in_blocks(url: str) -> str:
-    """A QR code, for a projector: the pods' page can't know this address."""
-    import segno  # only here: a folder that was prepared before may lack it
+    """Return a URL as a QR code in block characters, to be shown on a projector.
+
+    The terminal shows the code because the web UI in the pods cannot know this address.
+    """
+    import segno  # imported late: an older virtual environment may lack it
 
     drawn = io.StringIO()
     segno.make(url).terminal(drawn, compact=True)

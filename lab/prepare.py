@@ -1,18 +1,18 @@
-"""Make the virtual environment fit for a command: ``python3 -I lab/prepare.py .venv demo``.
+"""This script prepares the virtual environment for a command: ``python3 -I lab/prepare.py .venv demo``.
 
-It is fit if its stamp names the Python that runs in it and the very lists that were installed. So a Python
-that was upgraded or removed is noticed, and a list that has changed, whatever the dates of the files say. The
-packages have to be there, too: another tool may have removed them. The user's settings for Python and pip
-stay out; only where packages come from is theirs.
+The environment is up to date if its stamp file names the Python version that runs in it and the hash of
+the current requirements files. An upgraded or removed Python and a changed requirements file are therefore
+detected, regardless of file dates. The packages must also be present, because another tool may have
+removed them. The user's settings for Python and pip are ignored, except those for package sources.
 
-(Older Pythons read this, too, to be told which one is needed: no new syntax.)
+Do not use new syntax in this file. Older Pythons must be able to run it, to report which version is needed.
 """
 
 from __future__ import annotations
 
 import signal
 
-if __name__ == "__main__":  # at a terminal Ctrl-C ends what it has started, too
+if __name__ == "__main__":  # at a terminal, Ctrl-C also reaches the child processes
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 import ast
@@ -30,13 +30,13 @@ from importlib.util import find_spec
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent
-OLDEST, NEWEST = (3, 11), (3, 15)  # for these there are wheels: make lint looks
-# All that a demo imports; and what asks a Docker engine for its servers.
+OLDEST, NEWEST = (3, 11), (3, 15)  # wheels exist for these versions; make lint checks that
+# The packages that a demo imports, and the Docker SDK, which starts its servers.
 DEMO = ("kazoo", "eventlet", "pydantic", "rich", "docker", "segno")
 LISTS = ("requirements.txt", "requirements-dev.txt")
 # What pip installs for each set; each includes the ones before it.
 SETS = {"demo": ["--no-compile", "-c", LISTS[0], *DEMO], "all": ["-r", LISTS[0]], "dev": ["-r", LISTS[1]]}
-# By what these are imported; a set needs those before it, too.
+# The import names of each set. A set also needs the modules of the sets before it.
 MODULES = {
     "demo": DEMO,
     "all": ("flask", "icu4py", "multipart", "numpy", "PIL", "httpx", "yaml", "pytest", "hypothesis", "xdist"),
@@ -45,14 +45,14 @@ MODULES = {
 LACKING = """import sys
 from importlib.util import find_spec
 print(*[name for name in sys.argv[1:] if getattr(find_spec(name), "origin", None) is None])"""
-# Of a user's settings for pip: where packages come from, and how to get there.
+# The user's pip settings that are kept: where packages come from, and how to connect.
 SOURCES = (
     "index-url", "extra-index-url", "find-links", "no-index", "trusted-host", "cert", "client-cert", "proxy",
     "timeout", "default-timeout", "retries", "keyring-provider", "use-feature", "use-deprecated",
     "cache-dir", "no-cache-dir",
 )  # fmt: skip
-MEGABYTES = {"demo": 10, "all": 50, "dev": 220}  # who shares a lecture hall's network waits in silence
-# lab/check.py, where nothing may be installed yet: app's own beginning would end it for that.
+MEGABYTES = {"demo": 10, "all": 50, "dev": 220}  # announced, because a shared network can be slow
+# Runs lab/check.py with a stub of the app package, whose __init__ exits if packages are missing.
 CHECK = """import signal, sys, types
 signal.signal(signal.SIGINT, signal.SIG_DFL)
 top = sys.argv.pop(1)
@@ -61,25 +61,30 @@ sys.modules["app"] = types.ModuleType("app")
 sys.modules["app"].__path__ = [top + "/app"]
 from lab.check import main
 sys.exit(main(sys.argv[1:]))"""
-OFFLINE = ("Connection", "Temporary failure", "timed out", "Retrying", "getaddrinfo")  # in what pip says
+OFFLINE = ("Connection", "Temporary failure", "timed out", "Retrying", "getaddrinfo")  # in pip's output
 CONSENT_VARIABLE = "INSTALL_SYSTEM_PACKAGES"
 CONSENT_TIMEOUT_S = 60.0
 MAKE_PYTHON = "name one: make PYTHON=python3.13 ..."
 
 
 class SetupError(Exception):
-    """One line: what is wrong, and what helps."""
+    """The setup has failed. The message is one line with the cause and a remedy."""
 
 
 def main(argv: list[str]) -> int:
+    """Prepare the virtual environment, or run `make check`, and return the exit status.
+
+    Args:
+        argv: The path of the environment, followed by a key of SETS or by "check".
+    """
     venv, wanted = Path(argv[0]), argv[1]
     try:
         if wanted == "check":
             python = python_of(venv) if is_fit(venv, "demo") else fit_python()
             return subprocess.run([python, "-I", "-c", CHECK, str(TOP), str(venv)], check=False).returncode
         if not is_fit(venv, wanted):
-            with (TOP / LISTS[0]).open() as ours:
-                wait_for_others(ours.fileno())
+            with (TOP / LISTS[0]).open() as requirements:
+                wait_for_others(requirements.fileno())
                 prepare(venv, wanted)
     except (SetupError, OSError) as error:  # such as a folder that belongs to root
         say(str(error))
@@ -88,7 +93,13 @@ def main(argv: list[str]) -> int:
 
 
 def prepare(venv: Path, wanted: str) -> None:
-    """Make the environment, or make it anew, and install; another command may have done so meanwhile."""
+    """Create or recreate the environment as needed, and install the package set ``wanted``.
+
+    Nothing is done if another command has prepared the environment meanwhile.
+
+    Raises:
+        SetupError: There is no supported Python, or the installation failed.
+    """
     if is_fit(venv, wanted):
         return
     python = python_of(venv)
@@ -108,14 +119,14 @@ def prepare(venv: Path, wanted: str) -> None:
     install(python, wanted)
     if missing := lacking(python, wanted):
         raise SetupError(f"{venv} still lacks {missing}, though pip reports no error: remove it, then again")
-    # So a script finds app also where Python is told to look nowhere else (-I, PYTHONSAFEPATH).
+    # This lets a script import app even in isolated mode (-I, PYTHONSAFEPATH).
     for site in [*venv.glob("lib/python*/site-packages"), *venv.glob("Lib/site-packages")]:
         (site / "k8s_zk_template.pth").write_text(f"{TOP}\n", encoding="utf-8")
     stamp(venv, wanted).write_text(fingerprint(version, wanted), encoding="utf-8")
 
 
 def wait_for_others(file: int) -> None:
-    """One command at a time sets up: who has locked this file, until it is closed."""
+    """Lock the file descriptor until it is closed, so that one command at a time runs the setup."""
     import fcntl  # not on Windows, where only `check` gets here
 
     try:
@@ -128,7 +139,7 @@ def wait_for_others(file: int) -> None:
 
 
 def is_fit(venv: Path, wanted: str) -> bool:
-    """Whether this set, or one that includes it, was installed for the Python that runs there now."""
+    """Return whether the package set ``wanted``, or a larger one, is installed for the current Python."""
     version = version_of(python_of(venv))
     including = [name for name in list(SETS)[list(SETS).index(wanted) :] if stamp(venv, name).is_file()]
     return (
@@ -141,14 +152,17 @@ def is_fit(venv: Path, wanted: str) -> bool:
 
 
 def lacking(python: str, wanted: str) -> str:
-    """What of this set Python doesn't find, whatever pip says of it."""
+    """Return the modules of the package set that ``python`` cannot find, separated by spaces.
+
+    The interpreter is asked directly, because pip may list a package whose files are gone.
+    """
     sets = list(SETS)[: list(SETS).index(wanted) + 1]
     words = [python, "-I", "-c", LACKING, *[module for name in sets for module in MODULES[name]]]
     return subprocess.run(words, stdout=subprocess.PIPE, check=True).stdout.decode().strip()
 
 
 def fingerprint(version: tuple[int, ...], name: str) -> str:
-    """What the stamp of a set says that was installed for this Python from today's lists."""
+    """Return the content of an up-to-date stamp file for this Python version and package set."""
     digest = hashlib.sha256()
     for file in LISTS if name == "dev" else LISTS[:1]:
         digest.update((TOP / file).read_bytes())
@@ -157,15 +171,17 @@ def fingerprint(version: tuple[int, ...], name: str) -> str:
 
 
 def stamp(venv: Path, name: str) -> Path:
+    """Return the path of the file that records the installation of a package set."""
     return venv / f"ready-{name}"
 
 
 def python_of(venv: Path) -> str:
+    """Return the path of the environment's interpreter."""
     return str(venv / ("Scripts/python.exe" if os.name == "nt" else "bin/python"))
 
 
 def made_for_version(venv: Path) -> tuple[int, ...] | None:
-    """The version that pyvenv.cfg names; None where there is no environment."""
+    """Return the Python version that pyvenv.cfg names, or None if there is no environment."""
     config = venv / "pyvenv.cfg"
     for line in config.read_text(encoding="utf-8").splitlines() if config.is_file() else []:
         name, _, value = line.partition("=")
@@ -175,17 +191,21 @@ def made_for_version(venv: Path) -> tuple[int, ...] | None:
 
 
 def version_of(python: str) -> tuple[int, ...] | None:
-    """Its version; None: it doesn't run."""
+    """Return the major and minor version of an interpreter, or None if it does not run."""
     words = [python, "-I", "-S", "-c", "import sys; print(*sys.version_info[:2])"]
     try:
-        said = subprocess.run(words, capture_output=True, timeout=60, check=True).stdout
-        return tuple(int(part) for part in said.split())
+        output = subprocess.run(words, capture_output=True, timeout=60, check=True).stdout
+        return tuple(int(part) for part in output.split())
     except (OSError, ValueError, subprocess.SubprocessError):
         return None
 
 
 def fit_python() -> str:
-    """This Python if it will do, else one that stands beside it under its full name."""
+    """Return a supported interpreter: the running one, or else the newest ``python3.N`` on PATH.
+
+    Raises:
+        SetupError: There is none.
+    """
     here = sys.version_info[:2]
     if OLDEST <= here <= NEWEST:
         return sys.executable
@@ -199,12 +219,15 @@ def fit_python() -> str:
 
 
 def can_lend_pip(python: str, wanted: str) -> bool:
-    """Whether this Python's pip will do for that one, which then runs it: an older one's may not run there.
+    """Return whether the running Python's pip should install the package set for ``python``.
 
-    To bring another takes longer than all that a demo needs; and where Debian has left it out, a right.
+    That pip then runs under ``python``. The two Python versions must match, because the pip of an older
+    Python may not run on a newer one. Borrowing pip is worthwhile in two cases. For the demos, installing
+    a new pip would take longer than installing their packages. And if Debian has left out ensurepip,
+    installing it needs root rights.
     """
     try:
-        newer = tuple(map(int, metadata.version("pip").split(".")[:2])) >= (22, 3)  # it knows --python
+        newer = tuple(map(int, metadata.version("pip").split(".")[:2])) >= (22, 3)  # has --python
     except (metadata.PackageNotFoundError, ValueError):
         return False
     if not newer or version_of(python) != sys.version_info[:2]:
@@ -259,19 +282,23 @@ def make(venv: Path, python: str, own_pip: bool) -> None:
 
 
 def install(python: str, wanted: str) -> None:
-    """Wheels only: nobody waits for a compiler. The cause of a failure is in what pip says."""
+    """Install a package set from wheels only, so that nobody waits for a compiler.
+
+    Raises:
+        SetupError: pip failed. Its explanation is printed first.
+    """
     pip = [python, "-I", "-m", "pip"]
     packages = SETS[wanted]
     if can_lend_pip(python, wanted):
         pip = [sys.executable, "-I", "-m", "pip", "--python", python]
-        packages = packages if wanted == "demo" else [*packages, "pip"]  # remedies name that of the venv
+        packages = packages if wanted == "demo" else [*packages, "pip"]  # remedies refer to the venv's pip
     else:
-        complaint([python, "-I", "-m", "ensurepip"])  # it may have been made without, or by half
+        complaint([python, "-I", "-m", "ensurepip"])  # the venv's pip may be missing or incomplete
     sources = sources_of(pip)
     pip += ["install", "-q", "--disable-pip-version-check", "--only-binary=:all:"]
     if (why := complaint([*pip, *packages], sources)) is None:
         return
-    # Without a network pip ends with a conflict that isn't there.
+    # Without a network, pip reports a dependency conflict that does not exist.
     offline = [line for line in why if any(word in line for word in OFFLINE)]
     sys.stderr.write("\n".join([*(offline[-1:] or why), ""]))
     cause = "is the network there? Then the same command again" if offline else "pip says why above"
@@ -279,30 +306,41 @@ def install(python: str, wanted: str) -> None:
 
 
 def sources_of(pip: list[str]) -> dict[str, str]:
-    """What the user's files and variables say of sources, as variables."""
+    """Return the user's pip settings for package sources, as PIP_* environment variables."""
     listed = subprocess.run([*pip, "config", "list"], stdout=subprocess.PIPE, check=False).stdout.decode()
     found = re.findall(r"^(global|install|:env:)\.([\w-]+)=(.*)", listed, re.M)
-    found.sort(key=lambda one: ("global", "install", ":env:").index(one[0]))  # the last one counts
+    found.sort(key=lambda setting: ("global", "install", ":env:").index(setting[0]))  # the last one counts
     kept = {name: str(ast.literal_eval(value)) for _, name, value in found if name in SOURCES}
     return {f"PIP_{name.upper().replace('-', '_')}": value for name, value in kept.items()}
 
 
 def complaint(words: list[str], sources: dict[str, str] | None = None) -> list[str] | None:
-    """None: it has ended well. Else the lines that it said, at least one. ``sources``: for pip."""
-    own = {name: value for name, value in os.environ.items() if not name.startswith("PIP_")}
-    own.update(sources or {}, PIP_CONFIG_FILE=os.devnull, DEBIAN_FRONTEND="noninteractive")  # 3.8 has no |=
-    done = subprocess.run(
-        words, cwd=TOP, env=own, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False
+    """Run a command without the user's pip settings, and return its output if it fails.
+
+    Args:
+        words: The program and its arguments.
+        sources: The PIP_* variables to set, from :func:`sources_of`.
+
+    Returns:
+        None on success. Otherwise the output, which has at least one line.
+    """
+    variables = {name: value for name, value in os.environ.items() if not name.startswith("PIP_")}
+    # Python 3.8 has no |= for dictionaries.
+    variables.update(sources or {}, PIP_CONFIG_FILE=os.devnull, DEBIAN_FRONTEND="noninteractive")
+    result = subprocess.run(
+        words, cwd=TOP, env=variables, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False
     )
-    said = done.stdout.decode(errors="replace").strip().splitlines()
-    return None if done.returncode == 0 else said or [f"status {done.returncode}"]
+    lines = result.stdout.decode(errors="replace").strip().splitlines()
+    return None if result.returncode == 0 else lines or [f"status {result.returncode}"]
 
 
 def dotted(version: tuple[int, ...]) -> str:
+    """Return a version as text, such as "3.11"."""
     return ".".join(map(str, version))
 
 
 def say(line: str) -> None:
+    """Print one line to standard error, with the prefix "setup:"."""
     sys.stderr.write(f"setup: {line}\n")
     sys.stderr.flush()
 

@@ -154,7 +154,7 @@ class Proxy:
             raise error  # a bug in the proxy, which the loop reports
 
     async def _carry(self, route: Route, connection: ProxiedConnection) -> None:
-        """One connection, until both ends have said all. Raises OSError as soon as one of them is broken."""
+        """Forward one connection until both ends have finished. Raise OSError if either end breaks."""
         if not route.whole.is_set():
             await route.whole.wait()
             return  # the connection was never established, so close it and let the client retry
@@ -167,42 +167,45 @@ class Proxy:
         if route.way_back is not None:
             await self.loop.sock_sendall(server, await self._greeting(client, route.way_back))
         pumps = (self._pump(client, server, route.whole), self._pump(server, client, route.whole))
-        asking, answering = map(self.loop.create_task, pumps)
+        upstream, downstream = map(self.loop.create_task, pumps)
         try:
-            await asyncio.wait((asking, answering), return_when=asyncio.FIRST_COMPLETED)
-            if asking.done():
-                await asking
-                await answering
+            await asyncio.wait((upstream, downstream), return_when=asyncio.FIRST_COMPLETED)
+            if upstream.done():
+                await upstream
+                await downstream
             else:
-                await answering
+                await downstream
                 async with asyncio.timeout(SILENCE_S):
-                    await asking
+                    await upstream
         finally:
-            asking.cancel()
-            answering.cancel()
-            await asyncio.gather(asking, answering, return_exceptions=True)
+            upstream.cancel()
+            downstream.cancel()
+            await asyncio.gather(upstream, downstream, return_exceptions=True)
 
     async def _show(self, route: Route, connection: ProxiedConnection) -> None:
-        """Let a look through, written anew, and its answer back. Anything else is refused here."""
-        client, asked = connection.client, b""
+        """Forward one read-only request or vote, rebuilt from the allowed headers, and its response.
+
+        A path that ends with a slash is redirected. Any other request is rejected with 403.
+        """
+        client, request = connection.client, b""
         client.setblocking(False)
         async with asyncio.timeout(HEAD_S):
-            while b"\n\n" not in asked.replace(b"\r", b"") and len(asked) < MOST_HEAD:
+            while b"\n\n" not in request.replace(b"\r", b"") and len(request) < MOST_HEAD:
                 if not (piece := await self.loop.sock_recv(client, MOST_HEAD)):
                     return
-                asked += piece
-        first, *lines = asked.replace(b"\r\n", b"\n").partition(b"\n\n")[0].split(b"\n")
-        look = LOOK.fullmatch(first)
-        if look is None or look[2].endswith(b"/"):
-            there = b"vote" if b"Mobi" in asked else b"?look"  # mobile browsers have "Mobi" in User-Agent
-            status = b"403 Forbidden" if look is None else b"302 Found\r\nLocation: ./" + there
-            kind = b"Content-Type: application/json\r\nConnection: close"
-            answer = b"HTTP/1.1 %b\r\n%b\r\nContent-Length: %d\r\n\r\n%b"
-            await self.loop.sock_sendall(client, answer % (status, kind, len(ONLY_LOOK), ONLY_LOOK))
+                request += piece
+        request_line, *lines = request.replace(b"\r\n", b"\n").partition(b"\n\n")[0].split(b"\n")
+        match = LOOK.fullmatch(request_line)
+        if match is None or match[2].endswith(b"/"):
+            location = b"vote" if b"Mobi" in request else b"?look"  # phones have "Mobi" in User-Agent
+            status = b"403 Forbidden" if match is None else b"302 Found\r\nLocation: ./" + location
+            headers = b"Content-Type: application/json\r\nConnection: close"
+            response = b"HTTP/1.1 %b\r\n%b\r\nContent-Length: %d\r\n\r\n%b"
+            await self.loop.sock_sendall(client, response % (status, headers, len(ONLY_LOOK), ONLY_LOOK))
             client.shutdown(socket.SHUT_WR)
         elif (server := await self._reach(route, connection)) is not None:
-            said = [first, *filter(SAID.fullmatch, lines), b"Connection: close", b"", b""]
-            await self.loop.sock_sendall(server, b"\r\n".join(said))
+            forwarded_lines = [request_line, *filter(SAID.fullmatch, lines), b"Connection: close", b"", b""]
+            await self.loop.sock_sendall(server, b"\r\n".join(forwarded_lines))
             await self._pump(server, client, route.whole)
         with suppress(TimeoutError):  # closing with unread input would discard the response
             async with asyncio.timeout(GRACE_S):
@@ -210,7 +213,7 @@ class Proxy:
                     pass
 
     async def _reach(self, route: Route, connection: ProxiedConnection) -> socket.socket | None:
-        """Connect to the target, if need be to the next one; None if there is none for too long."""
+        """Connect to the route's target, which may change meanwhile. Return None after ``route.wait_s``."""
         _tune(connection.client)
         deadline = time.monotonic() + route.wait_s
         while True:
@@ -229,7 +232,7 @@ class Proxy:
             await asyncio.sleep(TRY_AGAIN_S)
 
     async def _greeting(self, client: socket.socket, way_back: Route) -> bytes:
-        """A server's greeting, with the address at which it wants to be called back on that route."""
+        """Read a server's election greeting, and return it with the address of ``way_back`` instead."""
         version, caller, length = GREETING.unpack(await self._exactly(client, GREETING.size))
         await self._exactly(client, length)
         address = f"127.0.0.1:{way_back.port}".encode()
@@ -245,7 +248,7 @@ class Proxy:
         return data
 
     async def _pump(self, source: socket.socket, sink: socket.socket, whole: asyncio.Event) -> None:
-        """Carry one way. While the route is cut, neither data nor the news of an end gets through."""
+        """Copy data in one direction. While the route is cut, hold back data, end-of-file and errors."""
         data = b"?"
         while data:
             try:

@@ -1,14 +1,17 @@
-"""Servers that are simulated, in virtual time: the same seed is the same run.
+"""This package simulates ZooKeeper, the network and disks in virtual time. The same seed gives the same run.
 
-clock           nothing waits: the clock is set to what is due next; all chance is the seed's
-tree            znodes, and what a request does to them
-replicated_log  the log, the sessions, the leader; zookeeper_server: its copy, its watches, its clients
-network         the ways between them and their clients
-kazoo_client    kazoo's own, but for its loop over a socket, and what takes that place
-forgetful_disk  forgets what was not synced
-edges           what a demo meets in the place of the real; ``python -m lab.simulated`` plays one on all this
-machine         one on which a worker lives; laboratory: five of them, and the way to whoever leads
-pace            time that a person can follow; port: the page behind a real one (``lab up --simulated``)
+clock             Virtual time, simulated processes and seeded randomness.
+tree              The znodes, and the effect of each request on them.
+replicated_log    The ensemble: its transaction log, sessions and leader.
+zookeeper_server  One server: its replica of the znodes, its watches and its clients.
+network           The links between clients and servers.
+kazoo_client      kazoo's client, with a replacement for its socket loop.
+forgetful_disk    A disk that loses unsynced data in a power cut.
+edges             The simulated environment of a demo. ``python -m lab.simulated`` runs a demo in it.
+machine           A machine that runs one worker.
+laboratory        A cluster of machines, with requests routed to the master.
+pace              Virtual time slowed down to real time.
+port              The web UI of that cluster on a real port (``lab up --simulated``).
 
-docs/testing.md says what ZooKeeper promises and this keeps, and what it can't show.
+docs/testing.md says which guarantees of ZooKeeper the simulation keeps, and what it cannot show.
 """

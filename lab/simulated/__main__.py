@@ -1,7 +1,7 @@
-"""A demo, unchanged, on the simulated ensemble: ``python -m lab.simulated SEED SCRIPT OPTIONS``.
+"""This module runs an unmodified demo on simulated servers: ``python -m lab.simulated SEED SCRIPT OPTIONS``.
 
-``--simulated`` becomes this (app/demo/demo_run.py). Time is virtual before the script imports anything of
-``app``: a default value may hold a clock.
+A demo's ``--simulated`` option runs this command (app/demo/demo_run.py). Virtual time starts before the
+script imports any module of ``app``, because a default argument may hold a reference to a clock function.
 """
 
 import runpy
@@ -15,22 +15,23 @@ from lab.simulated import clock
 
 
 def begin(seed: int) -> None:
-    """From now on time is virtual, and so are the servers."""
-    clock.begin(seed).most_steps = None  # a load may be as large as one likes; Ctrl-C ends it
+    """Switch this process to virtual time and simulated servers, with all randomness from ``seed``."""
+    clock.begin(seed).most_steps = None  # no limit on the workload; Ctrl-C stops the run
     from lab.simulated.edges import put_in_place
 
     put_in_place(seed)
 
 
 def play(seed: int, script: str, *options: str) -> NoReturn:
-    """Never returns: a demo ends its process with its own status."""
+    """Run a demo script with these options, and exit with its status. Call ``begin`` first."""
     sys.argv = [script, *options, "--simulated", "--seed", str(seed)]
-    sys.path.insert(0, str(Path(script).resolve().parent))  # as Python does: what it imports stands beside it
+    sys.path.insert(0, str(Path(script).resolve().parent))  # as Python does for a script
     runpy.run_path(script, run_name="__main__")
-    sys.exit()  # one that doesn't
+    sys.exit()  # for a script that does not exit by itself
 
 
 def main(argv: Sequence[str]) -> NoReturn:
+    """Run the demo that the arguments ``SEED SCRIPT OPTIONS...`` describe."""
     seed, script, *options = argv
     begin(int(seed))
     play(int(seed), script, *options)

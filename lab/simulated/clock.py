@@ -1,8 +1,8 @@
-"""Virtual time: nothing here waits, the clock is set to the next thing that is due.
+"""This module provides virtual time. Instead of waiting, the clock jumps to the next timer that is due.
 
-Every source of chance answers from the run's seed, so that the same seed is the same run: the clocks, the
-random numbers, the ids. What happens at the same moment happens in the order in which it was asked for;
-eventlet's own hub orders such timers by their addresses in memory.
+The clocks are virtual, and random numbers and IDs derive from the run's seed, so the same seed gives the
+same run. Timers that are due at the same time fire in the order in which they were set. eventlet's own hub
+would order them by their memory addresses.
 """
 
 import heapq
@@ -24,66 +24,72 @@ from eventlet.hubs.hub import BaseHub
 from app.concurrency import run_all
 from app.system import IS_POSIX
 
-# The wall clock's time at the beginning of a run, in seconds: always the same, and before any real file's
-# date, so that nothing that this run writes looks old to it.
+# The wall-clock time at the start of a run, in seconds. It is constant, and earlier than the date of any real
+# file, so that no file that the run writes looks old to it.
 _BEGINNING_S = 1_500_000_000.0
-# A run of a world is some 100,000 steps. What takes so many more goes round in a circle.
+# A workload takes about 100,000 steps. A run that exceeds this limit is in an endless loop.
 MOST_STEPS = 5_000_000
-# What a call in a thread of its own takes (tpool), in seconds: a small file's fsync.
+# Duration of a call in a worker thread (tpool), in seconds: about the fsync of a small file.
 _THREAD_S = (0.0002, 0.004)
 
 
 class Stuck(Exception):
-    """Everybody waits, and nothing is due any more; or time stands still."""
+    """The simulation makes no progress: no timer is pending, or a limit on steps or time was exceeded."""
 
 
 class SimulatedProcess:
-    """Green threads that stop, go on and die together: a process of the system under test.
+    """A process of the system under test: green threads that pause, resume and die together.
 
-    A timer belongs to the process in whose name it was set, and so does all that runs when it is due. What
-    is dead keeps its timers: a green thread that nobody refers to would be unwound, and would act once more.
+    A timer belongs to the process that was acting when the timer was set, and so does all code that the
+    timer runs. A dead process keeps its timers. Otherwise its green threads would be garbage collected,
+    which would unwind them and run their clean-up code.
+
+    Attributes:
+        is_held: Whether the process is paused.
+        is_dead: Whether the process has been killed.
+        links: Its network links, which break when it crashes.
     """
 
     def __init__(self) -> None:
         self.is_held = self.is_dead = False
-        self.links: list[Any] = []  # its ways to others
+        self.links: list[Any] = []
         self._timers: list[Any] = []
 
     def hold(self) -> None:
-        """It stops, as by SIGSTOP."""
+        """Pause the process, as SIGSTOP does."""
         self.is_held = True
 
     def go_on(self) -> None:
-        """What was due meanwhile is due now, in its order."""
+        """Resume the process. The timers that came due during the pause fire now, in order."""
         self.is_held = False
         timers, self._timers = self._timers, []
         for timer in timers:
             hubs.get_hub().appoint(timer, 0.0, self)
 
     def kill(self) -> None:
-        """It never does anything any more."""
+        """Stop the process permanently, without breaking its connections."""
         self.is_dead = True
 
     def crash(self) -> None:
-        """The same, and its connections break. What it has sent may yet arrive."""
+        """Kill the process and break its connections. Messages that it has sent may still arrive."""
         self.kill()
         for link in self.links:
             link.break_off()
 
     def run(self, act: Callable[..., Any], *args: Any) -> Any:
-        """A green thread of this process."""
+        """Call ``act(*args)`` in a new green thread of this process, and return the thread."""
         with acting(self):
             return eventlet.spawn(act, *args)
 
     def keeps(self, timer: Any) -> bool:
-        """Whether what is due must not happen now."""
+        """Hold back a due timer if the process is paused or dead, and return whether it was held."""
         if self.is_held or self.is_dead:
             self._timers.append(timer)
         return self.is_held or self.is_dead
 
 
 class Ordered(dict[Any, None]):
-    """A set that remembers the order: those of kazoo and eventlet are ordered by addresses in memory."""
+    """A set in insertion order. It replaces sets in kazoo and eventlet, whose order depends on addresses."""
 
     def add(self, item: Any) -> None:
         self[item] = None
@@ -95,53 +101,72 @@ class Ordered(dict[Any, None]):
         del self[item]
 
     def pop(self) -> Any:  # type: ignore[override]  # as a set's; the oldest
+        """Remove and return the oldest item."""
         item = next(iter(self))
         del self[item]
         return item
 
 
 class Hub(BaseHub):  # type: ignore[misc]  # eventlet has no annotations
-    """eventlet's hub, of green threads that only ever wait for each other and for time."""
+    """An eventlet hub (event loop) in virtual time, for green threads that wait only for timers and each
+    other.
+
+    The hub keeps a heap of timers, ordered by due time and then by sequence number. Each step takes the
+    first timer, moves the clock to its due time, and runs it on behalf of its process. If that process is
+    paused or dead, the process keeps the timer instead.
+
+    Attributes:
+        now_s: The virtual time, in seconds since the run began.
+        acting: The process whose code is running. None for the simulation itself.
+        most_steps: How many timers may be set before the run counts as stuck. None means no limit.
+        outside: While this is true, the hub calls :meth:`wait` for real input before each step.
+    """
 
     def __init__(self) -> None:
         self.now_s = 0.0
         super().__init__(clock=lambda: self.now_s)
-        self.acting: SimulatedProcess | None = None  # in whose name things happen now; None: the world's
+        self.acting: SimulatedProcess | None = None
         self._agenda: list[tuple[float, int, Any, SimulatedProcess | None]] = []
         self._number = 0
         self._read_ns = 0
         self.most_steps: int | None = MOST_STEPS
-        self.outside: object = self.listeners[self.READ]  # while this is true, somebody there is waited for
+        self.outside: object = self.listeners[self.READ]
 
     def add_timer(self, timer: Any) -> float:
+        """Schedule a timer for the acting process, and return its due time."""
         return self.appoint(timer, timer.seconds, self.acting)
 
     def appoint(self, timer: Any, seconds: float, process: SimulatedProcess | None) -> float:
-        """In this process' name; returns when it is due."""
+        """Schedule a timer to fire in ``seconds`` on behalf of ``process``, and return its due time."""
         due = self.now_s + seconds if seconds > 0 else self.now_s
         self._number += 1
         heapq.heappush(self._agenda, (due, self._number, timer, process))
         return due
 
     def timer_canceled(self, timer: Any) -> None:
-        """It is left where it is, and passed over when its time comes."""
+        """Do nothing. A cancelled timer stays in the heap and is skipped when it is due."""
 
     @staticmethod
     def is_available() -> bool:
+        """Tell eventlet that this hub works on every platform."""
         return True
 
     def wait(self, seconds: float | None = None) -> None:
-        """For a person's Enter, and for no socket: until then time passes no faster than the real one."""
+        """Wait up to ``seconds`` of real time for the user to press Enter. This hub serves no sockets.
+
+        While a green thread waits for such input, virtual time passes no faster than real time.
+        """
         readers = self.listeners[self.READ]
-        # Windows can wait for sockets alone: there it is the reading that waits, and time stands still.
+        # On Windows select works only on sockets, so the read itself blocks and virtual time stops.
         for number in select.select(list(readers), [], [], seconds)[0] if IS_POSIX else list(readers):
             readers[number].cb(number)
 
     def run(self, *_: Any, **__: Any) -> None:
+        """Fire timers in order until stopped. If the run is stuck, raise Stuck in the main green thread."""
         self.running, self.stopping = True, False
         while not self.stopping:
             if not self._agenda or (self.most_steps is not None and self._number > self.most_steps):
-                # Thrown into the main green thread, which waits for one that never ends.
+                # The main green thread is waiting for a thread that will never finish.
                 self.greenlet.parent.throw(Stuck("everybody waits" if not self._agenda else "too many steps"))
             if self.outside:
                 self.wait(self._agenda[0][0] - self.now_s)
@@ -155,21 +180,26 @@ class Hub(BaseHub):  # type: ignore[misc]  # eventlet has no annotations
                 except self.SYSTEM_EXCEPTIONS:
                     raise
                 except AssertionError as error:
-                    self.greenlet.parent.throw(error)  # the simulation is at fault: nothing is decided
+                    self.greenlet.parent.throw(error)  # a bug in the simulation: there is no verdict
                 except Exception:  # noqa: BLE001 (of a thread without a waiter: as eventlet's own hub)
                     self.squelch_timer_exception(timer, sys.exc_info())
         self.running = False
 
     def monotonic_ns(self) -> int:
-        """Later at each look, if only by a nanosecond: of two looks one was first, and a checker may know."""
+        """Return the virtual time in nanoseconds, strictly increasing so that a checker can order calls."""
         self._read_ns = max(self._read_ns + 1, round(self.now_s * 1e9))
         return self._read_ns
 
 
 def begin(seed: int, kind: type[Hub] = Hub, beginning_s: float = _BEGINNING_S) -> Hub:
-    """From now on this process lives in virtual time, at 0, and its chance comes from ``seed``.
+    """Switch this process to virtual time, starting at 0, and return the hub.
 
-    Once in a process, and for good: a run shares nothing with another one.
+    Call this once per process. It cannot be undone, so that two runs never share state.
+
+    Args:
+        seed: The seed of all randomness.
+        kind: The class of the hub.
+        beginning_s: The value of ``time.time()`` at the start of the run.
     """
     hubs.use_hub(kind)
     hub: Hub = hubs.get_hub()
@@ -180,17 +210,23 @@ def begin(seed: int, kind: type[Hub] = Hub, beginning_s: float = _BEGINNING_S) -
 
 
 def after(seconds: float, act: Callable[..., object], *args: Any) -> Any:
-    """Call ``act`` in ``seconds``, outside of any green thread: it must not wait. Has ``cancel()``."""
+    """Call ``act(*args)`` in ``seconds``, and return a timer that has ``cancel()``.
+
+    The call runs in the hub and not in a green thread, so it must not block.
+    """
     return hubs.get_hub().schedule_call_global(seconds, act, *args)
 
 
 def now_s() -> float:
-    """Seconds since the run began."""
+    """Return the virtual time, in seconds since the run began."""
     return time.monotonic()
 
 
 class acting:  # noqa: N801 (read as a function; a generator would take a tenth of a run's time)
-    """What is begun in the block belongs to ``process``; None: to none, so that it outlives all of them."""
+    """Context manager that assigns the timers and green threads started in its block to ``process``.
+
+    With None they belong to no process, so no pause or crash affects them.
+    """
 
     def __init__(self, process: SimulatedProcess | None) -> None:
         self._process = process
@@ -205,7 +241,10 @@ class acting:  # noqa: N801 (read as a function; a generator would take a tenth 
 
 @contextmanager
 def judging() -> Iterator[None]:
-    """An error of a judge ends the run: the hub would pass over it, and nothing be judged."""
+    """Turn an exception of a checker into an AssertionError, which ends the run.
+
+    The hub would otherwise ignore the exception, and the run would pass unchecked.
+    """
     try:
         yield
     except Exception as error:
@@ -218,32 +257,32 @@ def _set_clocks(hub: Hub, beginning_s: float) -> None:
     time.monotonic_ns = hub.monotonic_ns
     time.time = lambda: beginning_s + hub.now_s
     time.time_ns = lambda: round((beginning_s + hub.now_s) * 1e9)
-    time.sleep = eventlet.sleep  # a job's, in what would be a thread of its own
+    time.sleep = eventlet.sleep  # for jobs, which would really run in a thread
 
 
 def _set_chance(seed: int) -> None:
-    chance = random.Random(f"chance {seed}")
+    rng = random.Random(f"chance {seed}")
 
     class Random(random.Random):
-        """Without a seed of its own it takes one from the run's."""
+        """A generator that takes its seed from the run's seed unless it is given one."""
 
         def __init__(self, seed: Any = None) -> None:
-            super().__init__(chance.getrandbits(64) if seed is None else seed)
+            super().__init__(rng.getrandbits(64) if seed is None else seed)
 
-    random.seed(chance.getrandbits(64))
+    random.seed(rng.getrandbits(64))
     random.Random = Random  # type: ignore[assignment, misc]  # for all that are made from now on
-    os.urandom = chance.randbytes
-    uuid.uuid4 = lambda: uuid.UUID(int=chance.getrandbits(128), version=4)
-    names = iter(lambda: f"{chance.getrandbits(32):08x}", None)
+    os.urandom = rng.randbytes
+    uuid.uuid4 = lambda: uuid.UUID(int=rng.getrandbits(128), version=4)
+    names = iter(lambda: f"{rng.getrandbits(32):08x}", None)
     tempfile._name_sequence = names  # type: ignore[attr-defined]  # noqa: SLF001 (it has no seam)
     for module in (event, greenpool, queue):
         module.set = Ordered
 
 
 def _execute(function: Callable[..., Any], *args: Any, **options: Any) -> Any:
-    """What eventlet does in a thread: others run before it, and before its caller has the result.
+    """Replace ``tpool.execute``. Other green threads run before the call, and again before it returns.
 
-    The thread goes on when its caller is killed or runs out of time.
+    Like a real thread, the call continues if its caller is killed or times out.
     """
 
     def in_its_thread() -> Any:

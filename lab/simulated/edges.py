@@ -1,4 +1,7 @@
-"""What surrounds a demo (``app.zookeeper.surroundings``), simulated: sessions, links, orders to servers."""
+"""This module simulates a demo's environment (``app.zookeeper.surroundings``).
+
+It provides ZooKeeper clients, network links, and the commands that inject faults into servers.
+"""
 
 import os
 import random
@@ -16,13 +19,19 @@ from lab.simulated.replicated_log import SimulatedEnsemble
 from lab.simulated.zookeeper_server import SimulatedServer
 
 _SERVERS = 3
-# Nothing listens there: an address is only a name. A number, since names of hosts are looked up.
+# The address is only an identifier, and nothing listens there. It is numeric to avoid a DNS lookup.
 _ADDRESS = "127.0.0.1"
 _GLANCE_S = 0.05
 
 
 class Simulated(Surroundings):
-    """An ensemble, the lines to it, and who is on which; all chance is the seed's."""
+    """An environment with a simulated ensemble and simulated links. All its randomness comes from ``seed``.
+
+    Attributes:
+        ensemble: The three simulated servers.
+        hosts: The connection string that reaches the servers directly.
+        servers: Queries the servers and injects faults into them.
+    """
 
     is_simulated = True
 
@@ -34,28 +43,37 @@ class Simulated(Surroundings):
         self.servers = _Servers(self.ensemble, self.hosts)
 
     def _named(self, link: SimulatedLink | None, servers: Sequence[SimulatedServer]) -> str:
-        """An address for each server, by this link: who knows them all may go to any, as on real ones."""
+        """Assign each server a new address through this link, and return them as a connection string.
+
+        As with real servers, a client may connect to any address in its connection string.
+        """
         first = len(self._addresses)
         self._addresses += [(link, server) for server in servers]
-        return ",".join(f"{_ADDRESS}:{first + place}" for place in range(1, len(servers) + 1))
+        return ",".join(f"{_ADDRESS}:{first + offset}" for offset in range(1, len(servers) + 1))
 
     def _behind(self, hosts: str) -> tuple[SimulatedLink, list[SimulatedServer]]:
-        """The line that the addresses are on, else one of its own, and the servers that they lead to."""
+        """Return the link of these addresses, or a new link if they have none, and their servers."""
         found = [self._addresses[int(host.rpartition(":")[2]) - 1] for host in hosts.split(",")]
         return found[0][0] or self._line(), [server for _, server in found]
 
     def _line(self, beyond: SimulatedLink | None = None) -> SimulatedLink:
-        """For whoever acts now."""
+        """Return a new link that belongs to the acting process."""
         return SimulatedLink(self._latency, self._choose, hubs.get_hub().acting, beyond)
 
     def link(self, hosts: str) -> SimulatedLink:
+        """Return a new link to the servers at ``hosts``. Clients use it through its own ``hosts``."""
         beyond, servers = self._behind(hosts)
         link = self._line(beyond)
         link.hosts = self._named(link, servers)
         return link
 
     def client(self, hosts: str, *, timeout: float, **_: Any) -> Client:
-        """On the link that ``hosts`` names, else on a line of its own."""
+        """Return an unstarted client on the link that ``hosts`` names, or else on a new link.
+
+        Args:
+            hosts: A connection string, optionally followed by a chroot path.
+            timeout: The session timeout in seconds.
+        """
         addresses, slash, chroot = hosts.partition("/")
         line, servers = self._behind(addresses)
         return Client(self.ensemble, line, chroot=slash + chroot, timeout=timeout, servers=servers)
@@ -69,7 +87,7 @@ def _mode(server: SimulatedServer) -> str | None:
 
 
 class _Servers(Servers):
-    """The same orders as to a laboratory."""
+    """Controls the simulated servers with the same commands as a real lab."""
 
     def __init__(self, ensemble: SimulatedEnsemble, hosts: str) -> None:
         super().__init__("simulated")
@@ -77,12 +95,12 @@ class _Servers(Servers):
 
     def status(self) -> list[ServerStatus]:
         return [
-            ServerStatus(one.number, host, _mode(one), None, None)
-            for one, host in zip(self._ensemble.servers, self._hosts, strict=True)
+            ServerStatus(server.number, host, _mode(server), None, None)
+            for server, host in zip(self._ensemble.servers, self._hosts, strict=True)
         ]
 
     def leader(self) -> int | None:
-        return next((one.number for one in self._ensemble.servers if one.leads), None)
+        return next((server.number for server in self._ensemble.servers if server.leads), None)
 
     def _ask(self, verb: str, server: int = 0, deadline_s: float = ANSWER_S) -> Any:
         if verb == "mend":
@@ -102,7 +120,7 @@ class _Servers(Servers):
 
 
 def put_in_place(seed: int) -> None:
-    """From now on whoever looks for ZooKeeper finds a simulated one."""
+    """Install a simulated environment for this process, and point ZK_HOSTS at its servers."""
     surroundings = Simulated(seed)
     os.environ["ZK_HOSTS"] = surroundings.hosts
     put_into(surroundings)

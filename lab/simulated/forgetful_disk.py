@@ -1,8 +1,9 @@
-"""A disk that forgets: after a power cut it has what was synced, and of the rest some, torn or whole.
+"""This module simulates a disk that keeps synced data in a power cut, and may lose or tear the rest.
 
-(Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014.) A file's bytes are there for certain
-after the file's fsync, a name after its folder's. What was not synced may be there or not, each for itself:
-of two renames the later one may be on the disk alone, and a new name may stand for an empty file.
+It follows Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014. A file's content is durable
+after an fsync of the file. A name is durable after an fsync of its folder. Each unsynced change survives
+or is lost independently. For example, the later of two renames may survive without the earlier one, and a
+new name may refer to an empty file.
 """
 
 import errno
@@ -24,7 +25,7 @@ _SYNC_S = (0.0001, 0.004)  # what an fsync takes, in seconds
 
 @dataclass(eq=False)
 class _StoredFile:
-    """``data`` is what processes see, ``synced`` what is on the disk."""
+    """A file. ``data`` is the content that processes see, and ``synced`` is the durable content."""
 
     data: bytes = b""
     synced: bytes | None = None
@@ -34,7 +35,7 @@ class _StoredFile:
         self.synced = self.data
 
     def forget(self, choose: random.Random) -> None:
-        """Of what was written a part came to the disk, or as many zeros."""
+        """Simulate a power cut: unsynced content becomes a prefix of itself, or as many zero bytes."""
         if self.data != self.synced:
             kept = choose.choice((0, len(self.data), choose.randint(0, len(self.data))))
             self.data = bytes(kept) if choose.random() < 0.3 else self.data[:kept]
@@ -43,7 +44,13 @@ class _StoredFile:
 
 @dataclass(eq=False)
 class _Folder:
-    """``pending``: what was done to its names since they were synced, one thing after the other."""
+    """A folder.
+
+    Attributes:
+        names: The entries that processes see.
+        synced: The durable entries.
+        pending: The changes to the entries since the last sync, in order.
+    """
 
     names: "dict[str, _Node]" = field(default_factory=dict)
     synced: "dict[str, _Node]" = field(default_factory=dict)
@@ -51,7 +58,7 @@ class _Folder:
     changed_s: float = 0.0
 
     def change(self, names: "Mapping[str, _Node | None]") -> None:
-        """All of it at once, as a rename; None: the name is gone."""
+        """Change several entries atomically, as a rename does. A value of None removes the entry."""
         self.pending.append(names)
         _apply(self.names, names)
 
@@ -59,6 +66,7 @@ class _Folder:
         self.synced, self.pending = dict(self.names), []
 
     def forget(self, choose: random.Random) -> None:
+        """Simulate a power cut: keep each pending change with probability 1/2, here and below."""
         for change in self.pending:
             if choose.random() < 0.5:
                 _apply(self.synced, change)
@@ -67,11 +75,11 @@ class _Folder:
             node.forget(choose)
 
     def certain(self) -> dict[str, bytes]:
-        """The files that are here whole after a power cut, however that goes."""
+        """Return the files in this folder that survive any power cut intact."""
         unsure = {
             name
             for change in self.pending
-            for name, node in change.items()  # the same bytes in the place of those that are here are as good
+            for name, node in change.items()  # replacing a file with the same durable bytes is safe
             if not isinstance(node, _StoredFile)
             or node.synced != getattr(self.synced.get(name), "data", None)
         }
@@ -94,46 +102,57 @@ def _apply(names: dict[str, _Node], change: Mapping[str, _Node | None]) -> None:
 
 
 def _named(folder: _Folder, path: Path) -> _Node:
-    """Raises FileNotFoundError."""
+    """Return the folder's entry for ``path``, or raise FileNotFoundError."""
     if path.name not in folder.names:
         raise FileNotFoundError(errno.ENOENT, "No such file or directory", str(path))
     return folder.names[path.name]
 
 
 class ForgetfulDisk:
-    """One machine's disk, and its tree; it outlives the processes that use it (:class:`ProcessFiles`)."""
+    """One machine's disk. It outlives the processes that use it through :class:`ProcessFiles`.
+
+    Attributes:
+        choose: The random generator.
+        root: The root folder.
+        is_full: Whether writes fail with ENOSPC.
+        is_failing: Whether, at random, half of the fsyncs fail and half of the reads return a corrupted byte.
+        delay_s: The extra duration of each fsync, in seconds.
+        troubled_s: The latest time at which a call was exposed to one of these three faults.
+        unsure: The names that were removed while the disk was failing. A power cut may bring them back.
+        had: The content, by name, of each file that was ever durable in any folder, even before
+            :meth:`replace`.
+    """
 
     def __init__(self, choose: random.Random) -> None:
         self.choose = choose
         self.root = _Folder()
         self.is_full = False
-        self.is_failing = False  # each second fsync fails, and each second read has another byte
-        self.delay_s = 0.0  # so much longer each fsync takes
-        self.troubled_s = -1.0  # until when a call has felt any of these
-        self.unsure: set[str] = set()  # names, removed while it was failing: a power cut may bring them back
-        # Ever certain to be here, in any folder, and on a disk that was replaced: files' bytes by name.
+        self.is_failing = False
+        self.delay_s = 0.0
+        self.troubled_s = -1.0
+        self.unsure: set[str] = set()
         self.had: dict[str, bytes] = {}
 
     def lose_power(self) -> None:
-        """What was not synced is gone or torn. The processes must have ended."""
+        """Simulate a power cut, which may lose or tear unsynced data. End the processes first."""
         self.root.forget(self.choose)
 
     def fails(self) -> bool:
-        """This time."""
+        """Decide at random whether the current operation fails. Only a failing disk ever does."""
         return self.is_failing and self.choose.random() < 0.5
 
     def replace(self) -> None:
-        """By another one, which is empty."""
+        """Replace the disk with an empty one."""
         self.root = _Folder()
 
     def seen(self, path: Path) -> dict[str, bytes]:
-        """The files that processes find in a folder."""
+        """Return the files that processes see in a folder, with their content."""
         folder = self.node(path)
         found = folder.names if isinstance(folder, _Folder) else {}
         return {name: node.data for name, node in found.items() if isinstance(node, _StoredFile)}
 
     def certain(self, path: Path) -> dict[str, bytes]:
-        """The files that are in a folder after a power cut, whole, however that goes."""
+        """Return the files in a folder that survive any power cut intact, with their content."""
         folder = self.root
         for name in path.parts[1:]:
             found = folder.synced.get(name)
@@ -143,13 +162,14 @@ class ForgetfulDisk:
         return folder.certain()
 
     def node(self, path: Path) -> _Node | None:
+        """Return the file or folder at an absolute path, or None."""
         found: _Node | None = self.root
         for name in path.parts[1:]:
             found = found.names.get(name) if isinstance(found, _Folder) else None
         return found
 
     def folder(self, path: Path) -> _Folder:
-        """Raises FileNotFoundError or NotADirectoryError."""
+        """Return the folder at an absolute path, or raise FileNotFoundError or NotADirectoryError."""
         found = self.node(path)
         if found is None:
             raise FileNotFoundError(errno.ENOENT, "No such file or directory", str(path))
@@ -159,7 +179,7 @@ class ForgetfulDisk:
 
 
 class ProcessFiles:
-    """One process' use of a disk, by the calls of ``os``; when it has ended, it has no effect any more."""
+    """One process's access to a disk, through methods that mirror the functions of ``os``."""
 
     def __init__(self, disk: ForgetfulDisk) -> None:
         self._disk = disk
@@ -169,9 +189,11 @@ class ProcessFiles:
         self._has_ended = False
 
     def end(self) -> None:
+        """Mark the process as ended. Any further call raises GreenletExit and has no effect."""
         self._has_ended = True
 
     def open(self, path: Path, flags: int, mode: int = 0o777, /) -> int:
+        """Open a file or folder and return a handle. Only the flags O_CREAT and O_EXCL have an effect."""
         self._go_on()
         folder = self._disk.folder(path.parent)
         if path.name in folder.names and flags & os.O_EXCL:
@@ -184,6 +206,7 @@ class ProcessFiles:
         return handle
 
     def read(self, handle: int, length: int, /) -> bytes:
+        """Read up to ``length`` bytes. A failing disk may flip one bit of the result."""
         file, begin = self._file(handle), self._read[handle]
         self._read[handle] += length
         data = bytearray(file.data[begin : begin + length])
@@ -192,7 +215,7 @@ class ProcessFiles:
         return bytes(data)
 
     def write(self, handle: int, data: memoryview, /) -> int:
-        """At the end: nothing here seeks. A part, now and then."""
+        """Append to the file, and return the number of bytes written. Some writes are short."""
         file = self._file(handle)
         if self._disk.is_full:
             raise OSError(errno.ENOSPC, "No space left on device")
@@ -202,7 +225,7 @@ class ProcessFiles:
         return part
 
     def fsync(self, handle: int, /) -> None:
-        """Others run before it has happened, and before its caller knows."""
+        """Make a file or folder durable. Other green threads run before that, and before the return."""
         path, node = self._open[handle]
         eventlet.sleep(self._disk.delay_s + self._disk.choose.uniform(*_SYNC_S))
         self._go_on()
@@ -214,10 +237,12 @@ class ProcessFiles:
         self._go_on()
 
     def close(self, handle: int, /) -> None:
+        """Release a handle, without syncing."""
         self._go_on()
         del self._open[handle], self._read[handle]
 
     def rename(self, source: Path, target: Path, /) -> None:
+        """Rename an entry atomically. Both paths must be in the same folder."""
         self._go_on()
         folder = self._disk.folder(source.parent)
         if source.parent != target.parent:
@@ -225,6 +250,7 @@ class ProcessFiles:
         folder.change({source.name: None, target.name: _named(folder, source)})
 
     def unlink(self, path: Path, /) -> None:
+        """Remove an entry. The removal is durable only after an fsync of the folder."""
         self._go_on()
         folder = self._disk.folder(path.parent)
         _named(folder, path)
@@ -233,6 +259,7 @@ class ProcessFiles:
             self._disk.unsure.add(path.name)
 
     def mkdir(self, path: Path, /) -> None:
+        """Create a folder. It is durable only after an fsync of its parent."""
         self._go_on()
         folder = self._disk.folder(path.parent)
         if path.name in folder.names or path == path.parent:
@@ -240,13 +267,14 @@ class ProcessFiles:
         folder.change({path.name: _Folder()})
 
     def listdir(self, path: Path, /) -> list[str]:
-        """In any order, as a machine's."""
+        """Return the names in a folder in random order, because a real system guarantees none."""
         self._go_on()
         names = list(self._disk.folder(path).names)
         self._disk.choose.shuffle(names)
         return names
 
     def stat(self, path: Path, /) -> os.stat_result:
+        """Return the type, size and modification time of an entry."""
         self._go_on()
         node = _named(self._disk.folder(path.parent), path)
         kind = stat.S_IFDIR if isinstance(node, _Folder) else stat.S_IFREG
@@ -262,7 +290,7 @@ class ProcessFiles:
         return node
 
     def _go_on(self) -> None:
-        """Before each call. A process that has ended does nothing more: its green threads end here."""
+        """Stop the calling green thread if the process has ended, and record exposure to disk faults."""
         if self._has_ended:
             raise GreenletExit
         if (disk := self._disk).is_full or disk.is_failing or disk.delay_s:

@@ -1,8 +1,9 @@
-"""kazoo's client on a simulated line: all of kazoo but the loop over a socket.
+"""This module runs kazoo's client on a simulated link. Only kazoo's socket loop is replaced.
 
-The session's states, the queue of requests, what happens to them when a connection is lost, replies, watches,
-transactions and ``DataWatch`` are kazoo's own: what is left to get wrong is small. Bytes for kazoo's loop
-would make one thing more true, at several times the cost; that loop is tested on real servers.
+Session states, the request queue, the handling of a lost connection, replies, watches, transactions and
+``DataWatch`` are kazoo's own code, which leaves little for the simulation to get wrong. Feeding serialized
+bytes to kazoo's loop would be slightly more realistic, but several times slower. That loop is tested on
+real servers.
 """
 # ruff: noqa: SLF001 (that loop is a friend of kazoo's client, and so is what stands in its place)
 
@@ -33,10 +34,15 @@ _MOST_BYTES = 1_048_575  # a server drops the connection on a packet of more byt
 
 
 class ClientConnection:
-    """One connection to a server, from dialling to its end, as kazoo's loop would see it. Dials at once.
+    """One connection to a server, as kazoo's loop would see it. The constructor starts connecting.
 
-    Its owner hears when the session is there, and once when the connection was refused, lost, or closed.
-    ``patience_s``: for the server's first word.
+    The owner is notified when the session is established, and once when the connection is refused, lost or
+    closed.
+
+    Args:
+        owner: The client's connection handler.
+        server: The server to connect to.
+        patience_s: The timeout for the server's handshake response, in seconds.
     """
 
     def __init__(self, owner: "_Connections", server: servers.SimulatedServer, patience_s: float) -> None:
@@ -44,7 +50,7 @@ class ClientConnection:
         self._client, self._line = client, line = owner.client, owner.line
         self._requests = line.channel("requests", partial(server.when_awake, self._arrived))
         self._replies = line.channel("replies", self._received)
-        self._there: servers.ServedConnection | None = None  # as the server has it
+        self._there: servers.ServedConnection | None = None  # the server's side of the connection
         self._is_ready = self._has_ended = self._awaits_pong = False
         self._number = 0
         self._read_timeout_s = client._session_timeout / 1000 * 2 / 3
@@ -74,7 +80,7 @@ class ClientConnection:
     # -- at the client --
 
     def send_queued(self) -> None:
-        """Send what kazoo has queued."""
+        """Send the requests that kazoo has queued, if the session is established."""
         client = self._client
         while self._is_ready and client._queue:
             request, result = client._queue.popleft()
@@ -115,7 +121,7 @@ class ClientConnection:
         self.send_queued()
 
     def _answered(self, number: int, zxid: int, answer: Any) -> None:
-        """As kazoo reads it, but for the bytes."""
+        """Pass a response to kazoo's own handler, bypassing deserialization."""
         request, _, expected = self._client._pending[0]
         assert number == expected
         request.deserialize = lambda *_: answer
@@ -130,7 +136,10 @@ class ClientConnection:
     # -- pings, and the end --
 
     def _wait_for_silence(self) -> None:
-        """kazoo pings when it has sent nothing for half of its patience; a second silence is the end."""
+        """Schedule a ping after about half the read timeout of idleness, as kazoo does.
+
+        If the previous ping is still unanswered by then, the connection counts as lost.
+        """
         jitter_s = self._choose.randint(1, 40) / 100
         self._silence_s = max(self._read_timeout_s / 2 - jitter_s, jitter_s)
         self._sent_s = now_s()
@@ -148,7 +157,7 @@ class ClientConnection:
         self._wait_for_silence()
 
     def _lost(self) -> None:
-        """Of what was sent, some may have happened, and some may happen yet: it is still under way."""
+        """Handle a lost connection. Sent requests may have taken effect, or may still be in flight."""
         if self._has_ended:
             return
         self._end()
@@ -164,23 +173,23 @@ class ClientConnection:
         if self._choose.random() < 0.5:
             self._requests.send(("bye", None))
         else:
-            self._requests.close()  # as where a machine dies with what it had to send
+            self._requests.close()  # as if the machine died with unsent data
         self._line.forget(self._lost, self._replies)
 
 
 def _size(request: Any) -> int:
-    """Roughly, in bytes, what a request is as a packet: its data."""
+    """Return the approximate packet size of a request in bytes, counting only its data."""
     if isinstance(request, Transaction):
         return sum(_size(operation) for operation in request.operations)
     return len(getattr(request, "data", b"") or b"")
 
 
-# Between two rounds over the servers, in seconds: as app.zookeeper.client asks of kazoo.
+# Backoff between rounds over the servers, in seconds. app.zookeeper.client configures kazoo the same way.
 _PAUSE_S, _LONGEST_PAUSE_S = 0.05, 0.3
 
 
 class _Condition(nullcontext[None]):
-    """As threading's, for green threads: they need no lock, and it would take a tenth of a run's time."""
+    """A threading.Condition for green threads, without the lock that would cost a tenth of the run time."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -188,7 +197,7 @@ class _Condition(nullcontext[None]):
 
     def wait(self, seconds: float | None) -> None:
         self._waiting.append(woken := Semaphore(0))
-        if seconds != 0:  # else nobody else gets a turn
+        if seconds != 0:  # a zero timeout must not yield to other threads
             woken.acquire(timeout=seconds)
 
     def notify_all(self) -> None:
@@ -197,7 +206,7 @@ class _Condition(nullcontext[None]):
 
 
 class _Handler(SequentialEventletHandler):  # type: ignore[misc]  # kazoo has no annotations
-    """kazoo's, but that starting a thread doesn't wait for it: the hub starts some, and can't wait."""
+    """kazoo's handler with a spawn that does not block, because the hub calls it and must not wait."""
 
     def spawn(self, func: Callable[..., Any], *args: Any, **options: Any) -> Any:
         return eventlet.spawn(func, *args, **options)
@@ -207,7 +216,18 @@ class _Handler(SequentialEventletHandler):  # type: ignore[misc]  # kazoo has no
 
 
 class Client(KazooClient):  # type: ignore[misc]  # kazoo has no annotations
-    """Not yet started, as kazoo's. ``timeout``: of its session, in seconds; ``servers``: all, by default."""
+    """A KazooClient for a simulated ensemble. Like any KazooClient, it must be started before use.
+
+    Args:
+        ensemble: The ensemble to connect to.
+        line: The link that carries the client's connections.
+        chroot: A path that prefixes all of the client's paths.
+        timeout: The session timeout in seconds.
+        servers: The servers that the client may use. The default is all servers.
+
+    Attributes:
+        connected_s: The virtual time at which the latest connection was established.
+    """
 
     is_simulated = True
 
@@ -222,7 +242,7 @@ class Client(KazooClient):  # type: ignore[misc]  # kazoo has no annotations
     ) -> None:
         super().__init__(f"simulated:1{chroot}", timeout=timeout, handler=_Handler())
         self.state_listeners = Ordered()
-        self.line, self.connected_s = line, 0.0  # when its last connection began
+        self.line, self.connected_s = line, 0.0
         self._connection = _Connections(self, servers or ensemble.servers, line)
 
     def _reset_watchers(self) -> None:
@@ -232,7 +252,7 @@ class Client(KazooClient):  # type: ignore[misc]  # kazoo has no annotations
 
 
 class _Connections(ConnectionHandler):  # type: ignore[misc]  # kazoo has no annotations
-    """kazoo's, but that it has one connection after the other on a line, and no socket."""
+    """kazoo's connection handler, using one ClientConnection after another instead of sockets."""
 
     def __init__(
         self, client: Client, servers: Sequence[servers.SimulatedServer], line: SimulatedLink
@@ -240,7 +260,7 @@ class _Connections(ConnectionHandler):  # type: ignore[misc]  # kazoo has no ann
         super().__init__(client, retry_sleeper=None)
         self._servers, self.line = servers, line
         self.choose = random.Random()
-        self._write_sock = self  # kazoo rings it for each request
+        self._write_sock = self  # kazoo writes to this socket for each request
         self._connection: ClientConnection | None = None
         self._left: list[Any] = []  # servers that this round has yet to try
         self._rounds = 0
@@ -252,9 +272,10 @@ class _Connections(ConnectionHandler):  # type: ignore[misc]  # kazoo has no ann
         self.go_on()
 
     def close(self) -> None:
-        """There is nothing to free."""
+        """Do nothing, because there is no socket to close."""
 
     def send(self, _: bytes) -> int:
+        """Send the queued requests. kazoo calls this as if it were writing to its wake-up socket."""
         if self._connection is not None:
             self._connection.send_queued()
         return 1
@@ -262,7 +283,7 @@ class _Connections(ConnectionHandler):  # type: ignore[misc]  # kazoo has no ann
     # -- connecting --
 
     def go_on(self) -> None:
-        """Try the next server; when all were tried, or none can be reached, go round again after a pause."""
+        """Try the next server. If all were tried or the link is down, start a new round after a pause."""
         self._connection = None
         client = self.client
         if client._stopped.is_set():
@@ -282,12 +303,17 @@ class _Connections(ConnectionHandler):  # type: ignore[misc]  # kazoo has no ann
             after(self.choose.uniform(pause_s / 2, pause_s), self.go_on)
 
     def connected(self) -> None:
+        """Record a successful connection, and reset the backoff."""
         self._rounds, self.client.connected_s = 0, now_s()
 
 
 def connected(client: Client, deadline_s: float = 60.0) -> Client:
-    """With a session. Raises Stuck."""
-    if not client.start_async().wait(deadline_s):  # it may be lost again by now: a session was there
+    """Start a client, and return it once it has established a session.
+
+    Raises:
+        Stuck: There was no session within ``deadline_s`` seconds of virtual time.
+    """
+    if not client.start_async().wait(deadline_s):  # true even if the session was lost since
         zk.disconnect(client)
         raise Stuck(f"no session within {deadline_s:g} s of virtual time")
     return client

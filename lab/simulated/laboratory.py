@@ -1,6 +1,7 @@
-"""Workers and servers in one process, and the way to whoever leads: it knows neither a port nor a browser.
+"""This module runs workers and servers in one process, and routes requests to the master.
 
-Time is virtual before this is imported (``clock.begin``).
+It is independent of how requests arrive, whether through a port or in a browser. Call ``clock.begin``
+before importing it.
 """
 
 import http.client
@@ -23,17 +24,27 @@ from lab.simulated.edges import Simulated
 from lab.simulated.machine import AnswerStream, Machine
 from lab.simulated.replicated_log import LogEntry
 
-# As the entrance of real workers does, who finds no master waits for the next.
+# As with real workers (lab/entrance.py), a request waits for the next master if there is none.
 _WAIT_FOR_MASTER_S, _LOOK_S = 20.0, 0.05
 
 
 class Laboratory(Simulated):
-    """What surrounds the workers, and the workers; ``environ`` has the settings of all."""
+    """A simulated environment together with the workers that run in it.
+
+    Args:
+        folder: The directory for the shared folder and the workers' backups.
+        environ: The environment variables that all workers share.
+        count: The number of workers.
+
+    Attributes:
+        epoch: The last committed value of /epoch, which names the master and its backup.
+        machines: The machines, by the name of their worker.
+    """
 
     def __init__(self, folder: Path, environ: Mapping[str, str], count: int = 5) -> None:
         super().__init__(random.getrandbits(64))
         put_into(self)
-        os.fsync = lambda fd: None  # nothing outlives this process: no disk is waited for
+        os.fsync = lambda fd: None  # no data outlives this process, so fsync would only cost time
         log = logging.getLogger()
         log.setLevel(logging.INFO)
         log.addHandler(_Tails(self))
@@ -46,32 +57,38 @@ class Laboratory(Simulated):
             for name in names
         }
 
-    # -- as a worker sees it --
+    # -- called by workers --
 
     def acting(self) -> Machine | None:
-        """The machine in whose name things happen now."""
+        """Return the machine whose process is running now, or None."""
         process = hubs.get_hub().acting
-        return next((one for one in self.machines.values() if one.process is process), None)
+        return next((machine for machine in self.machines.values() if machine.process is process), None)
 
     def dial(self, host: str, port: int) -> "_Wire":
+        """Return a socket-like connection to the worker named ``host``. The port is ignored."""
         return _Wire(self.machines[host])
 
     def become(self, module: str, *words: str) -> NoReturn:
+        """Replace the calling worker's process, as ``exec`` does. See :meth:`Machine.become`."""
         if (machine := self.acting()) is not None:
             machine.become(module, *words)
-        eventlet.sleep(0)  # in the name of a process that is no more
+        eventlet.sleep(0)  # never returns, because the calling process is dead
         raise AssertionError("whoever asked for it goes on")
 
-    # -- as somebody outside does --
+    # -- called from outside the simulation --
 
     def is_whole(self) -> bool:
-        """Whether every worker is ready, and one leads, with a backup if there can be one."""
-        ready = all(one.pod and one.pod.worker.ready for one in self.machines.values())
+        """Return whether every worker is ready and there is a master, with a backup if there can be one."""
+        ready = all(machine.pod and machine.pod.worker.ready for machine in self.machines.values())
         leaders = {self.epoch.primary, self.epoch.backup} - {None}
         return ready and len(leaders) == min(2, len(self.machines))
 
     def ask(self, environ: dict[str, Any]) -> AnswerStream:
-        """The master's answer to a request, once it has begun. Raises ConnectionError."""
+        """Send a WSGI request to the master, and return the response as soon as it has begun.
+
+        Raises:
+            ConnectionError: No master appeared in time, or the connection to it broke.
+        """
         deadline = zk.Deadline(_WAIT_FOR_MASTER_S)
         while (master := self.machines.get(self.epoch.primary or "")) is None or master.site is None:
             if deadline.passed:
@@ -80,7 +97,7 @@ class Laboratory(Simulated):
         return master.ask(environ)
 
     def _committed(self, entry: LogEntry) -> None:
-        """When another leads, nobody waits for the former master's answers any more."""
+        """Track /epoch. When the master changes, break the unfinished responses of the former master."""
         for change in entry.changes:
             if change.path == paths.EPOCH and change.node is not None and change.node.data:
                 former, self.epoch = self.epoch, Epoch.from_znode(change.node.data, change.node.version)
@@ -89,7 +106,7 @@ class Laboratory(Simulated):
 
 
 class _Tails(logging.Handler):
-    """Each worker's log is its own, though they share a process."""
+    """Routes each log record to the log of the worker that emitted it, because all share one real process."""
 
     def __init__(self, laboratory: Laboratory) -> None:
         super().__init__()
@@ -101,13 +118,13 @@ class _Tails(logging.Handler):
 
 
 class _Wire:
-    """In the place of a socket to a worker: for one request, which is whole when its answer is read."""
+    """A fake socket to a worker, for one request. The request is sent when the response is first read."""
 
     def __init__(self, machine: Machine) -> None:
         self._machine, self._said = machine, b""
 
     def settimeout(self, seconds: float | None) -> None:
-        """Who is there answers, or breaks off."""
+        """Do nothing, because a simulated worker either responds or breaks the connection."""
 
     def sendall(self, data: bytes) -> None:
         self._said += data
@@ -115,23 +132,23 @@ class _Wire:
     def makefile(self, mode: str) -> io.BufferedReader:
         if self._machine.site is None:
             raise ConnectionRefusedError("it is starting")
-        said = io.BytesIO(self._said)
-        method, target, _ = said.readline().decode("latin-1").split()
-        headers = http.client.parse_headers(said)
-        answer = self._machine.ask(environ_of(method, target, headers.items(), said.read()))
-        status, told = answer.head
-        lines = [f"HTTP/1.0 {status}", *(f"{name}: {value}" for name, value in told), "", ""]
-        answer.rest = "\r\n".join(lines).encode("latin-1")
-        return io.BufferedReader(answer)
+        request = io.BytesIO(self._said)
+        method, target, _ = request.readline().decode("latin-1").split()
+        headers = http.client.parse_headers(request)
+        response = self._machine.ask(environ_of(method, target, headers.items(), request.read()))
+        status, response_headers = response.head
+        lines = [f"HTTP/1.0 {status}", *(f"{name}: {value}" for name, value in response_headers), "", ""]
+        response.rest = "\r\n".join(lines).encode("latin-1")
+        return io.BufferedReader(response)
 
     def close(self) -> None:
-        """Whoever reads the answer closes that."""
+        """Do nothing, because the reader closes the response."""
 
 
 def environ_of(method: str, target: str, headers: Iterable[tuple[str, str]], body: bytes) -> dict[str, Any]:
-    """A request as WSGI has it."""
-    told = [pair for pair in headers if pair[0].lower() != "content-length"]
-    built = EnvironBuilder(
-        target, method=method, headers=told, input_stream=io.BytesIO(body), content_length=len(body)
+    """Return the WSGI environment for an HTTP request. ``target`` is the path with its query string."""
+    kept_headers = [pair for pair in headers if pair[0].lower() != "content-length"]
+    builder = EnvironBuilder(
+        target, method=method, headers=kept_headers, input_stream=io.BytesIO(body), content_length=len(body)
     )
-    return built.get_environ()
+    return builder.get_environ()

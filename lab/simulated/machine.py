@@ -1,4 +1,7 @@
-"""A machine of a laboratory in one process: a worker lives there, or what its crash has left."""
+"""This module simulates one machine of the single-process lab.
+
+The machine runs a worker or, after a crash, the web application that replaces the crashed worker.
+"""
 
 import io
 from collections.abc import Iterator, Mapping
@@ -15,17 +18,22 @@ from app.settings import Settings, WorkerSettings
 from app.web.logs import Tail
 from lab.simulated.clock import SimulatedProcess, acting
 
-# Parts of an answer that may wait for a slow reader, and how long a machine waits for it.
+# How many chunks may queue for a slow reader, and how often the machine checks that queue, in seconds.
 _MOST_WAITING, _PAUSE_S = 64, 0.05
 
 
 class AnswerStream(io.RawIOBase):
-    """What comes of one request, part by part. Whoever reads it goes on in its own process' name.
+    """The response to one request, as a stream of chunks. The reader resumes as its own simulated process.
 
-    Raises ConnectionResetError where the machine crashes first.
+    Reading raises ConnectionResetError if the machine crashes before the response is complete.
+
+    Attributes:
+        head: The HTTP status and headers.
+        parts: The queue of chunks that have not been taken yet.
+        rest: The bytes that :meth:`readinto` returns before it takes another chunk.
     """
 
-    head: tuple[str, list[tuple[str, str]]]  # status and headers
+    head: tuple[str, list[tuple[str, str]]]
 
     def __init__(self) -> None:
         self._reader = hubs.get_hub().acting
@@ -33,11 +41,12 @@ class AnswerStream(io.RawIOBase):
         self.rest = b""
 
     def put(self, part: object) -> None:
-        """b"" is its end, None a connection that breaks."""
+        """Add a chunk. An empty chunk ends the response, and None breaks the connection."""
         with acting(self._reader):
             self.parts.put(part)
 
     def take(self) -> Any:
+        """Wait for the next chunk and return it. Raise ConnectionResetError if the connection broke."""
         if (part := self.parts.get()) is None:
             raise ConnectionResetError("the machine has crashed")
         return part
@@ -56,20 +65,37 @@ class AnswerStream(io.RawIOBase):
 
 
 class Machine:
-    """Its disk stays, whoever lives there. ``environ``: as of a worker's process."""
+    """A simulated machine that runs one process at a time. Its files outlive each process.
+
+    Args:
+        environ: The environment variables of the worker.
+
+    Attributes:
+        local: The worker's own settings.
+        pod: The running worker, if there is one.
+        site: The WSGI application of the current process. None while the process starts.
+        process: The current process.
+        tail: The recent log of the current process.
+    """
 
     def __init__(self, environ: Mapping[str, str]) -> None:
         self._settings = Settings.from_environment(environ)
         self.local = WorkerSettings.from_environment(environ)
-        self.pod: Pod | None = None  # the worker that lives there now
+        self.pod: Pod | None = None
         self.site: Any = None
         self.process = SimulatedProcess()
-        self._dead: list[Any] = []  # kept: what nobody refers to would be unwound, and act
+        self._dead: list[Any] = []  # kept, because garbage collection would unwind their threads
         self._answers: dict[AnswerStream, None] = {}
         self.become("app")
 
     def become(self, module: str, *words: str) -> None:
-        """As by ``exec``: of the process that was here nothing is left."""
+        """Replace the current process with a new one, as ``exec`` does.
+
+        Args:
+            module: "app" starts a worker. Any other value starts the application of
+                ``app.classroom.crashed``.
+            *words: The command-line arguments of that application.
+        """
         self.process.crash()
         self.hang_up()
         self._dead.append((self.process, self.pod, self.site))
@@ -85,30 +111,37 @@ class Machine:
         self.site = crashed.site(self._settings, self.local, *words)
 
     def hang_up(self) -> None:
-        """Break off all answers that are under way."""
-        answers, self._answers = self._answers, {}
-        for answer in answers:
-            answer.put(None)
+        """Break the connections of all unfinished responses."""
+        responses, self._answers = self._answers, {}
+        for response in responses:
+            response.put(None)
 
     def ask(self, environ: dict[str, Any]) -> AnswerStream:
-        """Its site's answer, once begun; ``environ`` has the whole body. Raises ConnectionResetError."""
-        answer = AnswerStream()
-        self._answers[answer] = None
-        self.process.run(self._serve, answer, environ)
-        answer.head = answer.take()
-        return answer
+        """Send a request to the machine, and return the response as soon as its headers are available.
 
-    def _serve(self, answer: AnswerStream, environ: dict[str, Any]) -> None:
+        Args:
+            environ: The WSGI environment, which must contain the complete body.
+
+        Raises:
+            ConnectionResetError: The connection broke before the headers were sent.
+        """
+        response = AnswerStream()
+        self._answers[response] = None
+        self.process.run(self._serve, response, environ)
+        response.head = response.take()
+        return response
+
+    def _serve(self, response: AnswerStream, environ: dict[str, Any]) -> None:
         end = None
         try:
-            with closing(self.site(environ, lambda *head: answer.put(head[:2]))) as parts:
+            with closing(self.site(environ, lambda *head: response.put(head[:2]))) as parts:
                 for part in filter(None, parts):
-                    while answer.parts.qsize() > _MOST_WAITING and not answer.closed:
+                    while response.parts.qsize() > _MOST_WAITING and not response.closed:
                         eventlet.sleep(_PAUSE_S)
-                    if answer.closed:  # as on a socket: noticed with the next part
+                    if response.closed:  # as on a socket, this is noticed at the next chunk
                         break
-                    answer.put(part)
+                    response.put(part)
             end = b""
         finally:
-            self._answers.pop(answer, None)
-            answer.put(end)
+            self._answers.pop(response, None)
+            response.put(end)

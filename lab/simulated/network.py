@@ -1,4 +1,7 @@
-"""The way between a client and a server: bytes arrive in order, after a while, and none while it is cut."""
+"""This module simulates the network between a client and the servers.
+
+Messages arrive in order, after a random delay. No message arrives while the link is cut.
+"""
 
 import random
 from collections import deque
@@ -16,29 +19,43 @@ from lab.simulated.clock import SimulatedProcess, acting, after, now_s
 
 @dataclass(frozen=True)
 class Latency:
-    """Seconds that a message takes: mostly ``usual``, one in ``rarely`` as long as ``spike``."""
+    """A distribution of message delays.
+
+    Attributes:
+        usual_s: The range of a normal delay, in seconds.
+        spike_s: The range of a latency spike, in seconds.
+        rarely: The probability of a spike.
+    """
 
     usual_s: tuple[float, float] = (0.0002, 0.002)
     spike_s: tuple[float, float] = (0.002, 0.05)
     rarely: float = 0.02
 
     def draw(self, choose: random.Random) -> float:
+        """Return a random delay in seconds, drawn with the generator ``choose``."""
         return choose.uniform(*(self.spike_s if choose.random() < self.rarely else self.usual_s))
 
 
 @dataclass(eq=False)
 class SimulatedLink:
-    """One participant's way to every server, as ``app.zookeeper.link.Link`` is one to real ones.
+    """One participant's link to all servers. It is the simulated ``app.zookeeper.link.Link``.
 
-    While it is cut nothing passes, new connections hang, and what was under way arrives after healing. While
-    it is down its connections break at once, and new ones fail.
+    While the link is cut, nothing passes and new connections hang. Messages in flight arrive after
+    healing. When the link goes down, its connections break at once, and new connections fail.
+
+    A link can be chained to another link (``_beyond``), whose faults and delays then affect it, too.
+
+    Attributes:
+        process: The participant's process, if it can be paused and killed separately.
+        hosts: The addresses of the servers through this link, if any have been assigned.
+        whole_since_s: When the link was created or last healed. Infinity while a fault is active.
     """
 
     _latency: Latency
     _choose: random.Random
-    process: SimulatedProcess | None = None  # the participant's, if it can stop and die by itself
-    _beyond: "SimulatedLink | None" = None  # to which this one leads: what harms that is felt here
-    hosts = ""  # the addresses of the servers by this way, where they have some
+    process: SimulatedProcess | None = None
+    _beyond: "SimulatedLink | None" = None
+    hosts = ""
 
     def __post_init__(self) -> None:
         if self.process is not None:
@@ -46,26 +63,39 @@ class SimulatedLink:
         self._delay_s = 0.0
         self._shut = {"requests": False, "replies": False}
         self._is_down = False
-        self.whole_since_s = now_s()  # when it was last healed; never, while anything ails it
+        self.whole_since_s = now_s()
         self._channels: dict[Channel, None] = {}
         self._broken: list[Callable[[], object]] = []
 
     @property
     def is_down(self) -> bool:
+        """Whether this link, or one that it is chained to, is down."""
         return self._is_down or bool(self._beyond and self._beyond.is_down)
 
     def cut(self, *, requests: bool = True, replies: bool = True) -> None:
+        """Hold back the requests, the replies or both, until :meth:`heal` is called."""
         self.whole_since_s = inf
         self._shut["requests"] |= requests
         self._shut["replies"] |= replies
 
     def cut_at_random(self, choose: random.Random, one_way: float = 0.2) -> None:
-        """Cut it both ways; with a probability of ``one_way`` for each, in one direction alone."""
+        """Cut the link in both directions, or at random in only one.
+
+        Args:
+            choose: The random generator.
+            one_way: The probability of cutting only the requests, and also that of cutting only the replies.
+        """
         drawn = choose.random()
         self.cut(requests=drawn < 1 - one_way, replies=drawn > one_way)
 
     def harm(self, fault: Fault, delay_s: float, choose: random.Random) -> Callable[[], object]:
-        """Cut it, take it down, or slow it; returns what heals that."""
+        """Inject a fault, and return the function that heals it.
+
+        Args:
+            fault: CUT, CRASH or SLOW. Any other fault raises ValueError.
+            delay_s: The extra delay for SLOW, in seconds.
+            choose: The random generator that picks the directions for CUT.
+        """
         if fault == Fault.CUT:
             self.cut_at_random(choose)
         elif fault == Fault.CRASH:
@@ -77,9 +107,11 @@ class SimulatedLink:
         return self.heal
 
     def slow(self, delay_s: float) -> None:
+        """Add ``delay_s`` seconds to the delay of every message."""
         self._delay_s, self.whole_since_s = delay_s, inf
 
     def down(self) -> None:
+        """Break all connections, and refuse new ones until :meth:`heal` is called."""
         self._is_down = True
         self.cut()
         with acting(self.process):
@@ -89,33 +121,37 @@ class SimulatedLink:
     close = crash = down
 
     def heal(self) -> None:
+        """End all faults of this link, and deliver the messages that were held back."""
         self._is_down = False
         self._delay_s, self.whole_since_s = 0.0, now_s()
         self._shut = dict.fromkeys(self._shut, False)
         with acting(None):
             for channel in self._channels:
                 if channel.held:
-                    after(0, channel.opened)  # by the hub, which nothing interrupts
+                    after(0, channel.opened)  # runs in the hub, so it is not interrupted
 
     def break_off(self) -> None:
-        """Its connections end, and the next ones can be made at once."""
+        """Break all connections, but allow new ones at once."""
         self.down()
         self.heal()
 
     def is_shut(self, direction: str) -> bool:
+        """Return whether ``direction``, which is "requests" or "replies", is cut."""
         return self._shut[direction] or bool(self._beyond and self._beyond.is_shut(direction))
 
     def takes_s(self) -> float:
+        """Return a random delay for one message, in seconds, including that of chained links."""
         own_s = self._delay_s + self._latency.draw(self._choose)
         return own_s + self._beyond.takes_s() if self._beyond else own_s
 
     def on_break(self, broken: Callable[[], object]) -> None:
-        """Call it when the line goes down; :meth:`forget` undoes that."""
+        """Register a callback for when the link goes down. :meth:`forget` removes it."""
         self._broken.append(broken)
         if self._beyond:
             self._beyond.on_break(broken)
 
     def forget(self, broken: Callable[[], object], *channels: "Channel") -> None:
+        """Unregister the callback and the channels of a connection that has ended."""
         if broken in self._broken:
             self._broken.remove(broken)
         for channel in channels:
@@ -124,57 +160,69 @@ class SimulatedLink:
             self._beyond.forget(broken, *channels)
 
     def channel(self, direction: str, deliver: Callable[[Any], object]) -> "Channel":
-        made = Channel(self, direction, deliver)
-        self.open_with(made)
-        return made
+        """Return a new channel on this link.
+
+        Args:
+            direction: "requests" or "replies".
+            deliver: Called with each message when it arrives.
+        """
+        channel = Channel(self, direction, deliver)
+        self.open_with(channel)
+        return channel
 
     def open_with(self, channel: "Channel") -> None:
-        """Let go what the channel holds when the line is healed."""
+        """Register a channel, so that its held messages are delivered when the link is healed."""
         self._channels[channel] = None
         if self._beyond:
             self._beyond.open_with(channel)
 
 
 class OnALine:
-    """A process with a line of its own, which can stand still."""
+    """Mixin for a participant that has its own process and link, and can be paused."""
 
     process: SimulatedProcess
     line: SimulatedLink
 
     def pause(self) -> None:
-        """It stands still, as by SIGSTOP; what is sent to it waits."""
+        """Pause the participant, as SIGSTOP does. Messages to it are held back."""
         self.process.hold()
         self.line.cut(requests=False)
 
     def go_on(self) -> None:
+        """Resume the participant and heal its link."""
         self.process.go_on()
         self.line.heal()
 
 
 class Channel:
-    """One direction of one connection: what is sent arrives once, in order, or the connection has ended."""
+    """One direction of one connection. Each message arrives once and in order, unless the channel is closed.
+
+    Attributes:
+        held: The messages that wait for the link to be healed.
+    """
 
     def __init__(self, line: SimulatedLink, direction: str, deliver: Callable[[Any], object]) -> None:
         self._line, self._direction, self._deliver = line, direction, deliver
-        self._at = line.process if direction == "replies" else None  # where messages arrive
+        self._at = line.process if direction == "replies" else None  # the receiving process
         self._hub, self._last_s = get_hub(), 0.0
         self._under_way: deque[Any] = deque()
         self.held: deque[Any] = deque()
         self._closed = False
 
     def send(self, message: Any) -> None:
+        """Send a message. It arrives after the link's delay, and never before an earlier message."""
         hub = self._hub
         self._last_s = max(self._last_s, hub.now_s + self._line.takes_s())
         self._under_way.append(message)
-        hub.appoint(Timer(0, self._arrive), self._last_s - hub.now_s, None)  # whatever becomes of its sender
+        hub.appoint(Timer(0, self._arrive), self._last_s - hub.now_s, None)  # even if the sender dies
 
     def opened(self) -> None:
-        """What was held arrives now, in order, and nothing overtakes it."""
+        """Deliver the held messages in order while the link is open. No later message overtakes them."""
         while self.held and not self._is_held_up:
             self._hand_over(self.held.popleft())
 
     def close(self) -> None:
-        """What is under way is lost."""
+        """Close the channel. Messages that are in flight or held are lost."""
         self._closed = True
         self.held.clear()
 
@@ -185,7 +233,7 @@ class Channel:
     def _arrive(self) -> None:
         if self._closed:
             return
-        message = self._under_way.popleft()  # the oldest, also where two equal moments differ by a rounding
+        message = self._under_way.popleft()  # take the oldest, in case rounding has reordered the timers
         if self.held or self._is_held_up:
             self.held.append(message)
         else:

@@ -1,4 +1,4 @@
-"""Virtual time at a person's pace, for a laboratory that somebody outside looks at."""
+"""This module slows virtual time down to real time, so that a person can watch a simulated lab."""
 
 import select
 import time
@@ -8,15 +8,16 @@ from eventlet.hubs import selects
 
 from lab.simulated.clock import Hub
 
-# On a busy machine time passes more slowly, rather than that all which is late comes at once.
+# If the hub falls further behind than this, time slows down instead of firing all late timers at once.
 _MOST_LATE_S = 0.1
-_real_s = time.perf_counter  # before the clocks are set
+_real_s = time.perf_counter  # saved before the clocks are replaced
 
 
 class PacedHub(Hub, selects.Hub):  # type: ignore[misc]  # eventlet has no annotations
-    """The simulation's hub, held back to ``pace`` times the real clock, with this process' real sockets.
+    """A simulation hub that follows the real clock and serves this process's real sockets.
 
-    At 0 time stands still; None: as fast as it goes.
+    Attributes:
+        pace: Virtual seconds per real second. 0 stops the time, and None runs as fast as possible.
     """
 
     def __init__(self) -> None:
@@ -25,10 +26,11 @@ class PacedHub(Hub, selects.Hub):  # type: ignore[misc]  # eventlet has no annot
         self.set_pace(None)
 
     def set_pace(self, pace: float | None) -> None:
+        """Set :attr:`pace`, effective from the current time."""
         self.pace, self._from_s, self._since_s = pace, self.now_s, self.real_s()
 
     def wait(self, seconds: float | None = None) -> None:
-        """Until what is due next is due for a person, too; whoever is outside is heard meanwhile."""
+        """Wait until the next timer is due in paced time, and handle socket events meanwhile."""
         while True:
             ahead_s = self._agenda[0][0] - self._person_s()
             if ahead_s < -_MOST_LATE_S * max(1.0, self.pace or 0.0):
@@ -42,19 +44,20 @@ class PacedHub(Hub, selects.Hub):  # type: ignore[misc]  # eventlet has no annot
                 return
 
     def _person_s(self) -> float:
-        """What time it is for whoever looks at it."""
+        """Return the virtual time that corresponds to the current real time."""
         if self.pace is None:
             return self._agenda[0][0]
         return self._from_s + (self.real_s() - self._since_s) * self.pace
 
     def real_s(self) -> float:
+        """Return the reading of the real clock, in seconds."""
         return _real_s()
 
     def rest(self, seconds: float | None) -> None:
-        """For so long at most, or until somebody outside says something."""
-        with suppress(OSError, ValueError):  # a socket that was closed: `hear` sorts it out
+        """Block until a socket is ready, or for at most ``seconds``. None means no timeout."""
+        with suppress(OSError, ValueError):  # `hear` deals with a closed socket
             select.select(list(self.listeners[self.READ]), list(self.listeners[self.WRITE]), [], seconds)
 
     def hear(self) -> None:
-        """Let those act for whom something has come. Never waits."""
+        """Run the callbacks of all sockets that are ready, without blocking."""
         selects.Hub.wait(self, 0)

@@ -1,4 +1,4 @@
-"""The page of a laboratory in one process, behind a real port of this machine."""
+"""This module serves the web UI of the single-process lab on a real port of this machine."""
 
 import json
 import os
@@ -23,23 +23,29 @@ from lab.interrupts import Interrupted, Interrupts
 from lab.simulated.laboratory import Laboratory
 from lab.workers import of_all
 
-_READY_S = 60.0  # virtual: some three, on any machine
-_FORM_BYTES = 1 << 16  # round an upload
+_READY_S = 60.0  # virtual seconds; starting takes about three on any machine
+_FORM_BYTES = 1 << 16  # allowance for the form data around an upload
 _BLOCK_BYTES = 1 << 16  # a larger request body is kept in a file
 
 
 def run(wanted: int, workers: int, *, as_json: bool) -> int:
-    """Keep it until a signal ends it."""
+    """Run the simulated lab until a signal arrives, and return the exit status.
+
+    Args:
+        wanted: The first port to try. 0 means any free port.
+        workers: The number of workers.
+        as_json: Whether to print the URL as one line of JSON.
+    """
     sweep_folders()
     try:
         with Interrupts() as interrupts, run_folder() as folder:
-            doors = near(wanted)
-            tell_if_moved(wanted, port := doors[0].getsockname()[1])
+            listeners = near(wanted)
+            tell_if_moved(wanted, port := listeners[0].getsockname()[1])
             settings = {**of_all(workers), **names([port], os.environ)}
             laboratory = Laboratory(Path(folder), settings, workers)
             interrupts.until(laboratory.is_whole, _READY_S)
-            for door in doors:
-                eventlet.spawn(serve, GreenSocket(door), partial(_answer, laboratory), Limits())
+            for listener in listeners:
+                eventlet.spawn(serve, GreenSocket(listener), partial(_answer, laboratory), Limits())
             hubs.get_hub().set_pace(1.0)
             url = f"http://127.0.0.1:{port}"
             lines = [f"The page, always the master's:  {url}", *directions(port, os.environ)]
@@ -48,14 +54,14 @@ def run(wanted: int, workers: int, *, as_json: bool) -> int:
             while True:
                 interrupts.sleep(3600)
     except Interrupted as exc:
-        return 0 if hubs.get_hub().pace else exc.status  # as of workers that run, or never did
+        return 0 if hubs.get_hub().pace else exc.status  # as with real workers: 0 once the lab was ready
     except (BadSettingError, OSError) as exc:
         print_to_stderr(f"no workers: {exc}")
         return UNREACHABLE
 
 
 def _answer(laboratory: Laboratory, environ: dict[str, Any], start: Callable[..., Any]) -> Iterable[bytes]:
-    """As a WSGI application: the master's answer. Where there is none, the connection breaks."""
+    """Forward a WSGI request to the master. If there is no response, drop the connection."""
     most_bytes = laboratory.machines["worker-1"].local.max_upload_bytes + _FORM_BYTES
     try:
         # The body is read here, because a worker of this laboratory cannot wait for a socket. The worker
@@ -64,12 +70,12 @@ def _answer(laboratory: Laboratory, environ: dict[str, Any], start: Callable[...
             _copy(environ["wsgi.input"], body, most_bytes)
             body.seek(0)
             environ["wsgi.input"] = body
-            answer = laboratory.ask(environ)
+            response = laboratory.ask(environ)
     except ConnectionError:
         wsgi.WSGI_LOCAL.already_handled = True
         return ()
-    start(*answer.head)
-    return answer
+    start(*response.head)
+    return response
 
 
 def _copy(source: IO[bytes], target: IO[bytes], most_bytes: int) -> None:

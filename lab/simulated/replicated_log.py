@@ -1,10 +1,12 @@
-"""An ensemble of servers: what ZooKeeper promises, and no more (Hunt et al., USENIX ATC 2010; Junqueira, Reed
-& Serafini, "Zab", DSN 2011).
+"""This module simulates a ZooKeeper ensemble that gives ZooKeeper's guarantees and no stronger ones.
 
-One order of transactions: the leader numbers each request that writes (its zxid), also one that fails. Every
-server applies them in this order, each in its own time: so a read at a server may be old. A session's own
-requests are answered in their order, a read behind the writes before it. Sessions are the leader's: one that
-it hasn't heard of for its timeout ends, and its ephemeral znodes go in one transaction.
+It follows Hunt et al., USENIX ATC 2010, and Junqueira, Reed & Serafini, "Zab", DSN 2011.
+
+Transactions are totally ordered. The leader assigns a number, the zxid, to each write request, even to one
+that fails. Every server applies the transactions in that order but at its own speed, so a read may be
+stale. The requests of one session are answered in order, so a read waits for that session's earlier
+writes. The leader manages the sessions. If it has not heard from a session within its timeout, the session
+expires, and one transaction deletes all its ephemeral znodes.
 """
 
 import random
@@ -20,17 +22,25 @@ from lab.simulated.clock import after, judging, now_s
 from lab.simulated.network import Latency
 from lab.simulated.zookeeper_server import PendingRequest, SimulatedServer
 
-TICK_S = 0.25  # a session is ended at a whole tick, as ZooKeeper's leader counts
-# From the loss of a leader to the next one, in seconds; and after how long a server that has lost its leader
-# stops serving: at once where a connection breaks, else after syncLimit, 3 s in the lab, which may be more
-# than a session's time. Each is drawn anew, so either may come first.
+TICK_S = 0.25  # sessions expire on a tick boundary, as in ZooKeeper
+# The duration of an election, and the time until a server that has lost its leader stops serving, in seconds.
+# A real server stops at once if a connection breaks, and otherwise after syncLimit (3 s in the lab), which
+# may exceed a session timeout. The two times are drawn independently, so either may come first.
 _ELECTION_S = (0.2, 2.0)
 _GIVES_UP_S = (0.2, 3.5)
 
 
 @dataclass
 class Session:
-    """A session as the leader knows it. ``owner``: the number of the connection that it is on."""
+    """The leader's record of a client session.
+
+    Attributes:
+        number: The session ID.
+        timeout_s: The session timeout in seconds.
+        owner: The number of the connection that the session currently uses.
+        ends_s: The time at which the session expires unless the client is heard from.
+        ephemerals: The paths of its ephemeral znodes, as an ordered set.
+    """
 
     number: int
     timeout_s: float
@@ -39,27 +49,53 @@ class Session:
     ephemerals: dict[str, None] = field(default_factory=dict)
 
     def heard(self) -> None:
+        """Postpone the expiry to the first tick that is more than one timeout from now."""
         self.ends_s = (int((now_s() + self.timeout_s) / TICK_S) + 1) * TICK_S
 
 
 @dataclass(frozen=True, slots=True)
 class LogEntry:
-    """One transaction of the log: what it changes, and the request that it answers."""
+    """One transaction in the log.
+
+    Attributes:
+        zxid: The transaction ID.
+        changes: The changes to the znodes. Empty for a failed request.
+        waiting: The request that waits for this transaction, if any.
+        answer: The response to that request, which may be an error.
+        ended: The session that this transaction closes, or 0.
+        session: The session that proposed the write, or 0.
+    """
 
     zxid: int
     changes: Sequence[tree.Change] = ()
     waiting: PendingRequest | None = None
     answer: Any = None
-    ended: int = 0  # the session that it ends
-    session: int = 0  # that asked for it
+    ended: int = 0
+    session: int = 0
 
 
 class SimulatedEnsemble:
-    """Servers, one log, and the sessions. ``latency``: between servers."""
+    """The simulated servers, their shared transaction log, and the client sessions.
+
+    The messages of Zab are not simulated. There is one log, and a write is committed as soon as the leader
+    appends it. The servers apply it after random delays that represent the replication.
+
+    Args:
+        count: The number of servers.
+        choose: The random generator.
+        latency: The delay of messages between servers.
+
+    Attributes:
+        nodes: The znodes after the whole log has been applied.
+        zxid: The ID of the last transaction.
+        sessions: The live sessions, by ID.
+        leader: The server that was elected last. It may be down or partitioned.
+        listeners: Functions that are called with each new log entry.
+    """
 
     def __init__(self, count: int, choose: random.Random, latency: Latency) -> None:
         self.choose, self._latency = choose, latency
-        self.nodes = tree.empty()  # after the whole log
+        self.nodes = tree.empty()
         self.log: list[LogEntry] = []
         self.zxid = self._first = 0
         self.sessions: dict[int, Session] = {}
@@ -71,7 +107,14 @@ class SimulatedEnsemble:
     # -- transactions --
 
     def propose(self, request: Any, session: int, connection: int, waiting: PendingRequest) -> None:
-        """At the leader: give the request its place in the log, or its error a place."""
+        """Evaluate a write at the leader, and append its result or its error to the log.
+
+        Args:
+            request: One of kazoo's request objects.
+            session: The ID of the client's session.
+            connection: The number of the connection on which the request arrived.
+            waiting: Receives the response when a server applies the transaction.
+        """
         changes: list[tree.Change] = []
         at = self._next(session)
         known = self.sessions.get(session)
@@ -109,21 +152,23 @@ class SimulatedEnsemble:
         return tree.At(self.zxid + 1, round(time.time() * 1000), session)
 
     def entry_after(self, zxid: int) -> LogEntry | None:
-        place = zxid - self._first
-        return self.log[place] if place < len(self.log) else None
+        """Return the log entry that follows ``zxid``, or None if there is none yet."""
+        index = zxid - self._first
+        return self.log[index] if index < len(self.log) else None
 
     def hop_s(self) -> float:
-        """What a message between two servers takes."""
+        """Return a random delay for one message between two servers, in seconds."""
         return self._latency.draw(self.choose)
 
     # -- sessions --
 
     def next_connection(self) -> int:
+        """Return a new, unique connection number."""
         self._numbers += 1
         return self._numbers
 
     def open_session(self, timeout_s: float, connection: int) -> int:
-        """A new session; its opening is a transaction, too."""
+        """Open a session on a connection, and return its ID. This is a transaction, too."""
         number = 0x1000000000000 + self.next_connection()
         session = self.sessions[number] = Session(number, timeout_s, connection)
         session.heard()
@@ -132,18 +177,24 @@ class SimulatedEnsemble:
         return number
 
     def close_session(self, number: int, waiting: PendingRequest | None = None) -> None:
+        """Close a session and delete its ephemeral znodes, in one transaction.
+
+        Args:
+            number: The session ID.
+            waiting: The client's close request, if it sent one.
+        """
         session = self.sessions.pop(number, None)
         at = self._next()
         changes = tree.expire(self.nodes, session.ephemerals if session else (), at)
         self._append(LogEntry(at.zxid, changes, waiting, True, ended=number if session else 0))
 
     def end_session(self, number: int | None) -> None:
-        """Its time is over, if there is a leader who says so."""
+        """Expire a session now, if it exists and there is a working leader."""
         if number in self.sessions and self.leader is not None and self.leader.leads:
             self.close_session(number)
 
     def _watch_over(self, session: Session) -> None:
-        """End it when its leader hasn't heard of it for its timeout; there may be no leader for a while."""
+        """Expire the session when its timeout has passed. If there is no leader, check again later."""
         if session.number not in self.sessions:
             return
         if now_s() >= session.ends_s:
@@ -154,37 +205,42 @@ class SimulatedEnsemble:
     # -- faults --
 
     def lost_touch(self, server: SimulatedServer) -> None:
-        """A server is down, paused or cut off from the others."""
+        """Handle a server that has been killed, paused or partitioned.
+
+        The server stops serving after a random time. If it was the leader, an election is scheduled.
+        """
         after(self.choose.uniform(*_GIVES_UP_S), server.give_up, server.era)
         if server is self.leader:
             after(self.choose.uniform(*_ELECTION_S), self.elect, server)
 
     def elect(self, deposed: SimulatedServer) -> None:
-        """The servers that are in touch elect one of them, if they are a majority; else again in a while.
+        """Replace the leader ``deposed``, unless it has recovered or has already been replaced.
 
-        The new leader has the whole log: a majority has stored it. All connections end.
+        If the reachable servers are a majority, one of them becomes the leader and all their connections
+        close. Otherwise the election is retried later. The new leader has the whole log, because a
+        majority has stored it.
         """
         if self.leader is not deposed or deposed.leads:
             return
-        there = [server for server in self.servers if server.in_touch]
-        if 2 * len(there) <= len(self.servers):
+        reachable = [server for server in self.servers if server.in_touch]
+        if 2 * len(reachable) <= len(self.servers):
             after(self.choose.uniform(*_ELECTION_S), self.elect, deposed)
             return
-        self.leader = self.choose.choice(there)
-        for server in there:
+        self.leader = self.choose.choice(reachable)
+        for server in reachable:
             server.new_leader()
         for session in self.sessions.values():
             session.heard()
 
     def lose_history(self, nodes: tree.Nodes, zxid: int) -> None:
-        """The store comes back as it was at ``zxid``, an older :meth:`snapshot`: its data were lost."""
+        """Simulate data loss: reset all servers to an older :meth:`snapshot`, and drop all sessions."""
         self.nodes, self.log, self.zxid, self._first = dict(nodes), [], zxid, zxid
         self.sessions.clear()
         for server in self.servers:
             server.start_again(dict(nodes), zxid)
 
     def snapshot(self) -> tuple[tree.Nodes, int]:
-        """What is stored now but for the ephemeral znodes, for :meth:`lose_history`."""
+        """Return the persistent znodes and the current zxid, for :meth:`lose_history`."""
         nodes = dict(self.nodes)
         owned = [path for path, node in nodes.items() if node.owner]
         tree.apply(nodes, tree.expire(nodes, owned, replace(self._next(), zxid=self.zxid)))

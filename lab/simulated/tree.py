@@ -1,7 +1,8 @@
-"""ZooKeeper's znodes and what each request does to them: a pure state machine.
+"""This module models ZooKeeper's znodes, and the effect of each request, as a pure state machine.
 
-(Hunt, Konar, Junqueira & Reed, USENIX ATC 2010, sections 2.2 and 4.) A request changes the tree as a whole or
-fails with one error. What changes is a list of :class:`Change`, which every server applies in the same order.
+It follows Hunt, Konar, Junqueira & Reed, USENIX ATC 2010, sections 2.2 and 4. A request either takes
+effect completely or fails with one error. Its effect is a list of :class:`Change`, which every server
+applies in the same order.
 """
 
 from collections.abc import Iterable
@@ -28,7 +29,20 @@ _EPHEMERAL, _SEQUENCE = 1, 2  # a Create's flags
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """A znode. ``made``: how many children were ever created below it, which numbers the sequential ones."""
+    """An immutable znode.
+
+    Attributes:
+        data: The znode's content.
+        czxid: The ID of the transaction that created it.
+        mzxid: The ID of the transaction that last set its data.
+        pzxid: The ID of the transaction that last changed its list of children.
+        ctime_ms: The time of its creation.
+        mtime_ms: The time at which its data was last set.
+        version: How often its data has been set.
+        owner: The session that owns an ephemeral znode. 0 for a persistent znode.
+        made: How many children it has ever had. This is the number of the next sequential child.
+        children: The names of its children.
+    """
 
     data: bytes
     czxid: int
@@ -43,6 +57,7 @@ class Node:
 
     @property
     def stat(self) -> ZnodeStat:
+        """The znode's metadata, in kazoo's format."""
         children = len(self.children)
         return ZnodeStat(
             self.czxid, self.mzxid, self.ctime_ms, self.mtime_ms, self.version, 2 * self.made - children,
@@ -55,7 +70,13 @@ Kind = Literal["created", "changed", "deleted", "children"]
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """``path`` is ``node`` from now on, gone if that is None; "children": only its children differ."""
+    """A change to one znode.
+
+    Attributes:
+        kind: The type of change. "children" means that only the list of children has changed.
+        path: The znode's path.
+        node: The new state of the znode, or None if it was deleted.
+    """
 
     kind: Kind
     path: str
@@ -64,7 +85,7 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class At:
-    """When a request takes effect, and for whom."""
+    """The transaction ID and the time at which a request takes effect, and the session that sent it."""
 
     zxid: int
     time_ms: int
@@ -75,14 +96,17 @@ Nodes = dict[str, Node]
 
 
 def empty() -> Nodes:
+    """Return a tree that contains only the root znode."""
     return {"/": Node(b"", 0, 0, 0, 0, 0)}
 
 
 def parent_of(path: str) -> str:
+    """Return the path of a znode's parent."""
     return path.rpartition("/")[0] or "/"
 
 
 def apply(nodes: Nodes, changes: Iterable[Change]) -> None:
+    """Apply the changes to ``nodes``, in place."""
     for change in changes:
         if change.node is None:
             nodes.pop(change.path, None)
@@ -91,9 +115,19 @@ def apply(nodes: Nodes, changes: Iterable[Change]) -> None:
 
 
 def perform(nodes: Nodes, request: Any, at: At) -> tuple[Any, list[Change]]:
-    """What a request that writes answers, and what it changes; ``nodes`` stay as they are.
+    """Evaluate a write request, without modifying ``nodes``.
 
-    Raises ZookeeperError. A transaction never does: it answers with a list, of results or of errors.
+    Args:
+        nodes: The current tree.
+        request: One of kazoo's request objects.
+        at: The transaction ID, time and session of the request.
+
+    Returns:
+        The response and the changes to apply. The response to a transaction is a list of results or of
+            errors.
+
+    Raises:
+        ZookeeperError: The request failed. This is never raised for a transaction.
     """
     if isinstance(request, Transaction):
         return _transaction(nodes, request, at)
@@ -102,7 +136,7 @@ def perform(nodes: Nodes, request: Any, at: At) -> tuple[Any, list[Change]]:
 
 
 def expire(nodes: Nodes, owned: Iterable[str], at: At) -> list[Change]:
-    """What the end of a session changes: its ephemeral znodes go, all at once."""
+    """Return the changes that delete the ephemeral znodes ``owned`` when their session ends."""
     draft = _Draft(nodes, at)
     for path in owned:
         draft.perform(Delete(path, ANY_VERSION))
@@ -110,7 +144,7 @@ def expire(nodes: Nodes, owned: Iterable[str], at: At) -> list[Change]:
 
 
 def _transaction(nodes: Nodes, request: Transaction, at: At) -> tuple[list[Any], list[Change]]:
-    """All of it or nothing, with an answer to each operation, as servers give it."""
+    """Evaluate all operations or none, with one result for each operation, as real servers do."""
     draft, results = _Draft(nodes, at), []
     for index, operation in enumerate(request.operations):
         try:
@@ -122,7 +156,7 @@ def _transaction(nodes: Nodes, request: Transaction, at: At) -> tuple[list[Any],
 
 
 class _Draft:
-    """The tree as it would be, while one request is carried out."""
+    """The uncommitted changes of one request, as an overlay on the tree."""
 
     def __init__(self, nodes: Nodes, at: At) -> None:
         self._nodes, self._at = nodes, at
@@ -163,8 +197,8 @@ class _Draft:
     def _create(self, request: Create | Create2) -> str:
         path: str = request.path
         at = self._at
-        above = parent_of(path)
-        parent = self._get(above)
+        parent_path = parent_of(path)
+        parent = self._get(parent_path)
         if parent is None:
             raise NoNodeError
         if request.flags & _SEQUENCE:
@@ -177,7 +211,9 @@ class _Draft:
         made = Node(request.data or b"", at.zxid, at.zxid, at.zxid, at.time_ms, at.time_ms, owner=owner)
         self._put("created", path, made)
         children = parent.children | {path.rpartition("/")[2]}
-        self._put("children", above, replace(parent, children=children, made=parent.made + 1, pzxid=at.zxid))
+        self._put(
+            "children", parent_path, replace(parent, children=children, made=parent.made + 1, pzxid=at.zxid)
+        )
         return path
 
     def _set(self, request: SetData) -> ZnodeStat:
@@ -197,8 +233,8 @@ class _Draft:
         if node.children:
             raise NotEmptyError
         self._put("deleted", path, None)
-        above = parent_of(path)
-        parent = self._node(above, ANY_VERSION)
+        parent_path = parent_of(path)
+        parent = self._node(parent_path, ANY_VERSION)
         children = parent.children - {path.rpartition("/")[2]}
-        self._put("children", above, replace(parent, children=children, pzxid=self._at.zxid))
+        self._put("children", parent_path, replace(parent, children=children, pzxid=self._at.zxid))
         return True

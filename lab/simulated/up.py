@@ -1,6 +1,6 @@
-"""The laboratory in one process: ``python -m lab.simulated.up PORT WORKERS [--json]``.
+"""This module runs the lab in one process: ``python -m lab.simulated.up PORT WORKERS [--json]``.
 
-``lab up --simulated`` becomes this, and ``lab up`` where this machine has no servers.
+``lab up`` runs this command if it is given ``--simulated``, or if this machine cannot run real servers.
 """
 
 import os
@@ -16,8 +16,8 @@ if __name__ == "__main__":
     port, workers, *as_json = sys.argv[1:]
     app.demand(app.WORKER)
     clock.begin(secrets.randbits(64), PacedHub, time.time())
-    from lab.simulated.port import run  # now, since a default value may hold a clock
+    from lab.simulated.port import run  # imported late: a default argument may hold a clock function
 
     status = run(int(port), int(workers), as_json=bool(as_json))
     sys.stdout.flush()
-    os._exit(status)  # what the dead have left would be unwound, and act
+    os._exit(status)  # a normal exit would unwind killed green threads and run their clean-up

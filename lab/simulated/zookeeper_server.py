@@ -1,4 +1,4 @@
-"""One server of the ensemble: its copy of the znodes, the watches, and the connections of its clients."""
+"""This module simulates one ZooKeeper server: its replica of the znodes, its watches and its connections."""
 
 from collections import deque
 from collections.abc import Callable
@@ -22,23 +22,38 @@ _EVENTS = {
     "deleted": DELETED_EVENT,
     "children": CHILD_EVENT,
 }
-# A server that comes back gets what it lacks from the leader before it serves; in seconds.
+# How long a returning server needs to catch up with the leader before it serves, in seconds.
 _JOINS_S = (0.05, 0.5)
 
 
 @dataclass(eq=False)
 class PendingRequest:
-    """A request that is not yet answered; None: a new connection."""
+    """A request that has not been answered yet.
+
+    Attributes:
+        request: kazoo's request object, or None for the handshake of a new connection.
+        number: The client's sequence number for the request.
+        until: The zxid that this server must apply before it responds. None while that is unknown.
+        answer: The response, once it is known.
+    """
 
     request: Any
     number: int
-    until: int | None = None  # the transaction that must be applied here before
+    until: int | None = None
     answer: Any = None
 
 
 @dataclass(eq=False)
 class ServedConnection:
-    """A client's connection, as its server sees it. ``backlog``: in the order in which they came."""
+    """The server's side of a client connection.
+
+    Attributes:
+        number: The connection's number, unique in the ensemble.
+        replies: The channel to the client.
+        session: The session ID, or 0 if the client's session has expired.
+        backlog: The unanswered requests, in order of arrival.
+        ended: Called when the connection closes.
+    """
 
     number: int
     replies: "Channel"
@@ -48,18 +63,27 @@ class ServedConnection:
 
 
 class SimulatedServer:
-    """Serves reads from its own copy; hands writes on to the leader."""
+    """A server that answers reads from its own replica and forwards writes to the leader.
+
+    Attributes:
+        number: The server's number in the ensemble, from 1.
+        nodes: Its replica of the znodes.
+        zxid: The last transaction that it has applied.
+        era: A counter that increases whenever the server drops all its connections. Callbacks that were
+            scheduled in an earlier era are ignored.
+        serves: Whether the server has joined a leader and serves clients.
+    """
 
     def __init__(self, ensemble: "SimulatedEnsemble", number: int) -> None:
         self._ensemble = ensemble
         self.number = number
         self.nodes, self.zxid = tree.empty(), 0
-        self.era = 0  # of its connections: another one, and all of them have ended
+        self.era = 0
         self.serves = True
         self.is_down = self.is_paused = self.is_cut_off = False
         self._thinks_it_leads = False
         self._connections: dict[ServedConnection, None] = {}
-        # (which list, path) -> the connections to notify, once
+        # ("data" or "children", path) -> the connections to notify, once
         self._watches: dict[tuple[str, str], dict[ServedConnection, None]] = {}
         self._due_s = self._sent_s = 0.0
         self._stalled: list[tuple[ServedConnection, PendingRequest]] = []
@@ -67,17 +91,18 @@ class SimulatedServer:
 
     @property
     def in_touch(self) -> bool:
-        """Whether the other servers hear it."""
+        """Whether the other servers can reach this server."""
         return not (self.is_down or self.is_paused or self.is_cut_off)
 
     @property
     def leads(self) -> bool:
+        """Whether this server is the leader and is reachable."""
         return self._ensemble.leader is self and self.in_touch
 
     # -- clients --
 
     def when_awake(self, act: Callable[..., object], *args: Any) -> None:
-        """Do it now; while the process is stopped, when it goes on; if it is gone, never."""
+        """Call ``act(*args)`` now, or on resume if the server is paused, or never if it is down."""
         if self.is_paused:
             self._held.append((act, args))
         elif not self.is_down:
@@ -86,29 +111,40 @@ class SimulatedServer:
     def open(
         self, replies: "Channel", ended: Callable[[], object], timeout_s: float, session: int, seen: int
     ) -> ServedConnection | None:
-        """A client's first message: its connection, or None if this server ends it at once.
+        """Handle a client's handshake.
 
-        A server that knows less than the client has seen sends it away. ``session`` is 0 for a new one; the
-        connection's is 0 if that has expired. Sessions are the leader's: without one, no client is served.
+        The server rejects a client that has seen a newer transaction than the server has applied. It also
+        rejects all clients while it has no leader, because the leader manages the sessions.
+
+        Args:
+            replies: The channel to the client.
+            ended: Called when the connection closes.
+            timeout_s: The timeout of a new session, in seconds.
+            session: The ID of the session to resume, or 0 for a new session.
+            seen: The last zxid that the client has seen.
+
+        Returns:
+            The connection, or None if the client is rejected. The connection's ``session`` is 0 if the
+                session to resume has expired.
         """
         leader = self._ensemble.leader
         if not self.serves or seen > self.zxid or leader is None or not leader.leads or not self.in_touch:
             return None
-        made = ServedConnection(self._ensemble.next_connection(), replies, ended=ended)
+        connection = ServedConnection(self._ensemble.next_connection(), replies, ended=ended)
         if not session:
-            made.session = self._ensemble.open_session(timeout_s, made.number)
+            connection.session = self._ensemble.open_session(timeout_s, connection.number)
         elif session in self._ensemble.sessions:
-            made.session = session
-            self._ensemble.sessions[session].owner = made.number
+            connection.session = session
+            self._ensemble.sessions[session].owner = connection.number
             self._ensemble.sessions[session].heard()
-        self._connections[made] = None
-        # A session's opening is a transaction: whoever opens one sees what was there before it.
-        made.backlog.append(PendingRequest(None, 0, self.zxid if session else self._ensemble.zxid))
-        self._answer(made)
-        return made
+        self._connections[connection] = None
+        # Opening a session is a transaction, so a new session sees all earlier writes.
+        connection.backlog.append(PendingRequest(None, 0, self.zxid if session else self._ensemble.zxid))
+        self._answer(connection)
+        return connection
 
     def close(self, connection: ServedConnection) -> None:
-        """Of the server's own accord, or because the client is gone."""
+        """Close a connection and remove its watches. Do nothing if it is already closed."""
         if self._connections.pop(connection, self) is self:
             return
         for watching in self._watches.values():
@@ -117,7 +153,7 @@ class SimulatedServer:
         connection.ended()
 
     def receive(self, connection: ServedConnection, request: Any, number: int) -> None:
-        """A request, or a ping (None)."""
+        """Handle a request with the client's sequence number ``number``. None is a ping."""
         if connection not in self._connections:
             return
         session = self._ensemble.sessions.get(connection.session)
@@ -134,12 +170,12 @@ class SimulatedServer:
         self._answer(connection)
 
     def _hand_on(self, connection: ServedConnection, waiting: PendingRequest, era: int) -> None:
-        """The request is at the leader, if there is one that we can reach."""
+        """Deliver a request to the leader, or stall it if no leader is reachable."""
         if era != self.era:
             return
         leader = self._ensemble.leader
         if isinstance(waiting.request, Sync) and self._thinks_it_leads:
-            self._synced(connection, waiting, self.zxid)  # it asks no other server, also when it is deposed
+            self._synced(connection, waiting, self.zxid)  # even a deposed leader asks no other server
         elif leader is None or not leader.leads or not self.in_touch:
             self._stalled.append((connection, waiting))
         elif isinstance(waiting.request, Sync):
@@ -154,7 +190,7 @@ class SimulatedServer:
         self._answer(connection)
 
     def _answer(self, connection: ServedConnection) -> None:
-        """Answer what can be answered now, in the order in which it was asked."""
+        """Send the responses that are ready, in the order of the requests."""
         while connection.backlog:
             waiting = connection.backlog[0]
             if hasattr(waiting.request, "watcher"):
@@ -163,7 +199,7 @@ class SimulatedServer:
             elif waiting.until is None or waiting.until > self.zxid:
                 return
             if isinstance(waiting.answer, SessionMovedError):
-                self.close(connection)  # the client is elsewhere, or will have to say again that it is here
+                self.close(connection)  # the client has moved to another server, or must reconnect
                 return
             connection.backlog.popleft()
             if waiting.request is None:
@@ -172,6 +208,7 @@ class SimulatedServer:
                 connection.replies.send(("reply", waiting.number, self.zxid, waiting.answer))
 
     def _look(self, connection: ServedConnection, request: Any) -> Any:
+        """Answer a read from the local replica, and set its watch."""
         node = self.nodes.get(request.path)
         kind = "children" if isinstance(request, GetChildren | GetChildren2) else "data"
         if request.watcher and (node is not None or isinstance(request, Exists)):
@@ -189,7 +226,7 @@ class SimulatedServer:
     # -- the log --
 
     def follow(self) -> None:
-        """There is one more transaction: it is on its way to us, behind those before it."""
+        """Schedule applying a new transaction, after the replication delay and all earlier ones."""
         if self.in_touch and self.serves:
             hops = 2 if self.leads else 3  # proposed, acknowledged by a majority; committed
             takes_s = sum(self._ensemble.hop_s() for _ in range(hops))
@@ -216,7 +253,7 @@ class SimulatedServer:
                 self._answer(connection)
 
     def _notify(self, change: tree.Change) -> None:
-        """Fire the watches: each once, and before any reply that would show the change."""
+        """Fire the watches of a change. Each fires once, before any response that would reveal the change."""
         kinds = {"children": ("children",), "deleted": ("data", "children")}.get(change.kind, ("data",))
         watching: dict[ServedConnection, None] = {}
         for kind in kinds:
@@ -227,23 +264,24 @@ class SimulatedServer:
     # -- faults --
 
     def kill(self) -> None:
-        """The process is gone; what it had stored is there when it starts again."""
+        """Kill the server. It keeps its stored data for a restart."""
         self.is_down = True
         self._held.clear()
         self._end_connections()
         self._ensemble.lost_touch(self)
 
     def restart(self) -> None:
+        """Start the server again after :meth:`kill`."""
         self.is_down = False
         self._in_touch_again()
 
     def pause(self) -> None:
-        """It stops (SIGSTOP): its connections stand, and nothing comes of them."""
+        """Pause the server, as SIGSTOP does. Its connections stay open, but it does not respond."""
         self.is_paused = True
         self._ensemble.lost_touch(self)
 
     def resume(self) -> None:
-        """It goes on where it was, and has yet to notice what it missed."""
+        """Resume the server. It handles the held requests before it learns what it has missed."""
         self.is_paused = False
         held, self._held = self._held, []
         for act, args in held:
@@ -251,32 +289,33 @@ class SimulatedServer:
         self._in_touch_again()
 
     def cut_off(self) -> None:
-        """It hears its clients, and no other server."""
+        """Partition the server from its peers. Its clients still reach it."""
         self.is_cut_off = True
         self._ensemble.lost_touch(self)
 
     def heal(self) -> None:
+        """Undo :meth:`cut_off`."""
         self.is_cut_off = False
         self._in_touch_again()
 
     def give_up(self, era: int) -> None:
-        """It has heard no leader for too long: it ends its connections and looks for one."""
+        """Stop serving and drop all connections, if the server is still unreachable in the same era."""
         if era == self.era and not self.in_touch:
             self._end_connections()
 
     def new_leader(self) -> None:
-        """It follows another, or leads: its connections have ended."""
+        """Drop all connections and rejoin the ensemble, because a new leader was elected."""
         self._end_connections()
         self.join()
 
     def start_again(self, nodes: tree.Nodes, zxid: int) -> None:
-        """With another history than it had."""
+        """Drop all connections, replace the replica with ``nodes`` at ``zxid``, and rejoin."""
         self._end_connections()
         self.nodes, self.zxid = nodes, zxid
         self.join()
 
     def join(self) -> None:
-        """Get what it lacks from the leader, then serve."""
+        """Catch up with the leader after a random delay, and then serve clients."""
         after(self._ensemble.choose.uniform(*_JOINS_S), self._serve, self.era)
 
     def _serve(self, era: int) -> None:
@@ -299,7 +338,7 @@ class SimulatedServer:
             server.hand_on_stalled()
 
     def hand_on_stalled(self) -> None:
-        """What waited for the leader, or for us, is on its way again."""
+        """Forward again the requests that stalled while this server or the leader was unreachable."""
         stalled, self._stalled = self._stalled, []
         for connection, waiting in stalled:
             self._hand_on(connection, waiting, self.era)
