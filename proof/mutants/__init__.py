@@ -1,8 +1,9 @@
-"""The catalogue of mutants: small patches against ``app``, each of which makes one promise untrue.
+"""This package lists the mutants and applies their patches.
 
-A patch says in its first lines, as a comment, which sentence it makes untrue; folders are the worlds of
-proof/simulation that are to convict it. Another week has its own beside its world, as NAME_*.patch. The
-exercises' patches stay beside their scenes.
+A mutant is a small patch against ``app`` that breaks one guarantee. The comment at the top of the patch
+states that guarantee. Each folder is named after the workload of proof/simulation that must kill its
+mutants. A course module keeps its own mutants next to its demo, as NAME_*.patch. The patches of the
+exercises are mutants too, and stay next to their scenarios in docs/exercises.
 """
 
 import re
@@ -16,9 +17,10 @@ from app.errors import LessonError
 from lab.weeks import TOP as TOP, files, inside, scripts
 
 FOLDER = Path(__file__).parent
-# Where a folder of ``homework handout`` has the code that it doesn't show.
+# The archive in which a folder made by ``homework handout`` keeps the code that it hides.
 ARCHIVE = "app/answers.zip"
-# Patches of docs/exercises, without a comment there, since students are to find the sentence themselves.
+# The workload and the broken guarantee of each patch in docs/exercises. Those patches have no comment,
+# because students should find the guarantee themselves.
 EXERCISES = {
     "no_write_back": ("quorum", "Before a read returns a value, W replicas hold it."),
     "clients_id": ("quorum", "One version names one value: each write has an id of its own."),
@@ -33,16 +35,23 @@ EXERCISES = {
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """One change that is to be convicted."""
+    """A deliberate bug that the simulation must detect.
+
+    Attributes:
+        name: The name of the patch, without its folder and suffix.
+        world: The simulated workload whose checkers must kill the mutant.
+        sentence: The guarantee that the mutant breaks.
+        patch: The file with the unified diff.
+    """
 
     name: str
-    world: str  # the simulation's, whose judges are to convict it
-    sentence: str  # what it makes untrue
+    world: str
+    sentence: str
     patch: Path
 
 
 def catalogue() -> list[Mutant]:
-    """All mutants, by world and name."""
+    """Return all mutants, sorted by workload and name."""
     own = [_own(path, path.parent.name, path.stem) for path in FOLDER.glob("*/*.patch")]
     own += [
         _own(path, week, path.stem.removeprefix(f"{week}_"))
@@ -53,7 +62,7 @@ def catalogue() -> list[Mutant]:
         Mutant(name.rpartition("/")[2], world, sentence, TOP / "docs" / "exercises" / f"{name}.patch")
         for name, (world, sentence) in EXERCISES.items()
     ]
-    return sorted([*own, *borrowed], key=lambda one: (one.world, one.name))
+    return sorted([*own, *borrowed], key=lambda mutant: (mutant.world, mutant.name))
 
 
 def _own(path: Path, world: str, name: str) -> Mutant:
@@ -62,15 +71,22 @@ def _own(path: Path, world: str, name: str) -> Mutant:
     return Mutant(name, world, " ".join(comment), path)
 
 
-# -- a patch applied to a copy of the tree, by hand: a machine may have neither `patch` nor git --
+# -- Patches are applied in Python, because a machine may have neither `patch` nor git. --
 
 
 class DoesNotApply(LessonError):
-    """The tree has moved on: make the patch again."""
+    """A patch does not match the source code, and must be generated again."""
 
 
 def copy_of_the_tree(to: Path, rooms: Iterable[str]) -> Path:
-    """These folders and all demos, with modes of their own: nobody may be able to write in ours."""
+    """Copy part of the source tree so that it can be patched, and return ``to``.
+
+    File modes are not copied, because the original tree may be read-only.
+
+    Args:
+        to: The destination folder.
+        rooms: The source folders to copy. The demos and the Python files next to them are copied as well.
+    """
     for name, file in files(rooms).items():
         (to / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, to / name)
@@ -79,17 +95,24 @@ def copy_of_the_tree(to: Path, rooms: Iterable[str]) -> Path:
 
 
 def unseal(tree: Path) -> None:
-    """In a handout's copy all files stand where they do here."""
+    """Unpack a handout's hidden code into ``tree``, if it has any, to restore the repository's layout."""
     if (tree / ARCHIVE).is_file():
         with zipfile.ZipFile(tree / ARCHIVE) as archive:
             archive.extractall(tree)
 
 
 def apply(patch: Path, tree: Path) -> list[str]:
-    """Apply a unified diff; returns the files that it changed. Raises DoesNotApply.
+    """Apply a unified diff to the source tree ``tree``.
 
-    Lines may have been added above a place that is changed; the place itself must be as it was, and the only
-    one of its kind.
+    Line numbers are ignored, so lines may have been added above a hunk. The old text of each hunk must
+    occur exactly once in its file.
+
+    Returns:
+        The names of the changed files.
+
+    Raises:
+        DoesNotApply: A file is missing, a hunk does not match exactly once, or a non-empty patch is not a
+            unified diff.
     """
     changed, diff = list[str](), patch.read_text(encoding="utf-8")
     for part in re.split(r"^(?=--- .*\n\+\+\+ )", diff, flags=re.M)[1:]:
@@ -111,6 +134,6 @@ def apply(patch: Path, tree: Path) -> list[str]:
 
 
 def _hunks(part: str) -> list[list[str]]:
-    """The lines of each hunk of one file's part, with their signs; a blank line is one of the context."""
+    """Return the lines of each hunk in one file's diff, with their signs. A blank line counts as context."""
     bodies = re.split(r"^@@ .*\n", part, flags=re.M)[1:]
     return [[line if line.strip() else " \n" for line in body.splitlines(keepends=True)] for body in bodies]

@@ -1,8 +1,10 @@
-"""``make power``: can the simulation convict a wrong protocol? Each mutant of proof/mutants is to be.
+"""This package implements mutation testing (``make power``).
 
-trial       for each a copy of the tree, the patch, ``make simulate`` within a limit; what is said of them,
-            in a terminal and in proof/power.md
-load        the hard demo's load alone: a bench of its own
+It checks that the simulation detects a wrong protocol: every mutant of proof/mutants must be killed.
+
+- ``trial`` patches a copy of the source tree for each mutant and simulates it within a time limit. It
+  reports the results in the terminal and in proof/power.md.
+- ``load`` is a separate measurement of what the quorum demo's random workload detects by itself.
 """
 
 import argparse
@@ -16,22 +18,29 @@ SECONDS = 60.0
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the command's options to ``parser``."""
     add = parser.add_argument
     add("--only", nargs="+", metavar="NAME", help="these mutants, or all of these worlds")
-    kind, told = number_of("seconds", 1.0, 3600.0), f"for each, at most ({SECONDS:g})"
-    add("--seconds", type=kind, default=SECONDS, metavar="S", help=told)
+    kind, help_text = number_of("seconds", 1.0, 3600.0), f"for each, at most ({SECONDS:g})"
+    add("--seconds", type=kind, default=SECONDS, metavar="S", help=help_text)
     add("--from", type=int, default=1, dest="first", metavar="N", help="the first seed (1)")
     add("--export", type=folder, metavar="FOLDER", help="write histories there, whole and broken ones")
     add("--into", type=Path, metavar="PAGE", help="write the tables into this page, too (proof/power.md)")
 
 
 def run(options: argparse.Namespace) -> str:
-    """``held``: each mutant was convicted by a judge, and the code as it is by none."""
+    """Run the selected mutants, print the verdict and return its outcome.
+
+    The outcome is ``held`` if a checker killed every mutant and no checker faulted the unchanged code.
+
+    Raises:
+        BadSettingError: A mutant is unknown, or ``--into`` lacks an existing page or complete workloads.
+    """
     from app.errors import BadSettingError
     from proof.mutants import catalogue
     from proof.power.trial import all_of, chosen, into, verdict
 
-    worlds = {one.world for one in catalogue()}
+    worlds = {mutant.world for mutant in catalogue()}
     if options.into and not (options.into.is_file() and {*(options.only or worlds)} <= worlds):
         raise BadSettingError(
             "--into takes a page that exists, and the tables of whole worlds: name worlds alone"
@@ -41,6 +50,6 @@ def run(options: argparse.Namespace) -> str:
         page = options.into.read_text(encoding="utf-8")
         options.into.write_text(into(page, trials, options.seconds), encoding="utf-8")
         print(f"power: {options.into} has the tables", file=sys.stderr)
-    said = verdict(trials)
-    print(f"VERDICT {said.outcome}: {said.sentence}")
-    return said.outcome
+    result = verdict(trials)
+    print(f"VERDICT {result.outcome}: {result.sentence}")
+    return result.outcome

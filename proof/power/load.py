@@ -1,10 +1,12 @@
-"""The hard demo's random load alone, without a staged act: does it convict what is known to be wrong?
+"""This script measures whether the quorum demo's random workload detects protocols known to be wrong.
+
+The demo's scripted acts are left out. Usage:
 
     python -m lab run -- python -m proof.power.load [--seeds 10] [--operations 1200] [--only NAME ...]
     python -m proof.power.load --simulated
 
-Each protocol plays in a copy of the tree; the servers are shared, so one run follows the other. A line for
-each run, as the demo's ``--json`` has it, on standard error; at the end the table, on standard output.
+Each protocol runs in a copy of the source tree. The runs share the servers, so they run one at a time.
+Each run prints the demo's ``--json`` line to standard error. The final table goes to standard output.
 """
 
 import argparse
@@ -19,7 +21,7 @@ from proof.mutants import TOP, apply, copy_of_the_tree
 
 _PARTS = ("app", "lab", "proof")
 _PLAY = "--play"
-# Each with its patch in docs/exercises, if it needs one, and the demo's options.
+# For each protocol: its patch in docs/exercises, if it needs one, and the demo's options.
 PROTOCOLS: dict[str, tuple[str | None, tuple[str, ...]]] = {
     "full": (None, ("--protocol", "full")),
     "notes": (None, ("--protocol", "notes")),
@@ -30,11 +32,12 @@ PROTOCOLS: dict[str, tuple[str | None, tuple[str, ...]]] = {
 _CLIENTS = 8
 _ENDINGS = {1: "violated", 0: "held", 4: "in doubt"}
 _NONE = "no verdict"
-# A run takes half a minute; on a busy machine several times as long.
+# A run takes half a minute, and several times as long on a busy machine.
 _LONGEST_S = 300.0
 
 
 def main() -> int:
+    """Run the selected protocols and print the table. Return 1 if a run had no verdict, and otherwise 0."""
     parser = argparse.ArgumentParser(allow_abbrev=False)
     add = parser.add_argument
     add("--seeds", type=int, default=10, metavar="N", help="from 1 (default 10)")
@@ -45,38 +48,40 @@ def main() -> int:
     table = {name: _endings(name, options) for name in options.only or PROTOCOLS}
     print("| protocol | violated | held | in doubt | no verdict |")
     print("|---|--:|--:|--:|--:|")
-    for name, ended in table.items():
-        print("|", " | ".join([name, *(str(ended[ending]) for ending in (*_ENDINGS.values(), _NONE))]), "|")
-    return 1 if any(ended[_NONE] for ended in table.values()) else 0
+    for name, counts in table.items():
+        print(
+            "|", " | ".join([name, *(str(counts[outcome]) for outcome in (*_ENDINGS.values(), _NONE))]), "|"
+        )
+    return 1 if any(counts[_NONE] for counts in table.values()) else 0
 
 
 def _endings(name: str, options: argparse.Namespace) -> Counter[str]:
-    """How its runs ended, one for each seed."""
+    """Run the protocol ``name`` once for each seed, and count the outcomes."""
     patch, chosen = PROTOCOLS[name]
     size = ("--operations", str(options.operations), "--clients", str(_CLIENTS))
     where = ("--simulated",) if options.simulated else ()
-    ended: Counter[str] = Counter()
-    with tempfile.TemporaryDirectory(prefix="load-") as den:
-        tree = copy_of_the_tree(Path(den), _PARTS)
+    counts: Counter[str] = Counter()
+    with tempfile.TemporaryDirectory(prefix="load-") as workdir:
+        tree = copy_of_the_tree(Path(workdir), _PARTS)
         if patch:
             apply(TOP / "docs" / "exercises" / f"{patch}.patch", tree)
         for seed in range(1, options.seeds + 1):
-            its = [*chosen, *size, *where, "--seed", str(seed)]
+            arguments = [*chosen, *size, *where, "--seed", str(seed)]
             try:
-                done = subprocess.run(
-                    [sys.executable, "-m", __spec__.name, _PLAY, "--json", *its],
+                process = subprocess.run(
+                    [sys.executable, "-m", __spec__.name, _PLAY, "--json", *arguments],
                     cwd=tree, capture_output=True, text=True, timeout=_LONGEST_S,
                 )  # fmt: skip
-                ending, said = _ENDINGS.get(done.returncode, _NONE), done.stdout or done.stderr
+                outcome, output = _ENDINGS.get(process.returncode, _NONE), process.stdout or process.stderr
             except subprocess.TimeoutExpired as late:
-                ending, said = _NONE, str(late)
-            print(f"{name}, seed {seed}: {ending}: {said.strip()}", file=sys.stderr, flush=True)
-            ended[ending] += 1
-    return ended
+                outcome, output = _NONE, str(late)
+            print(f"{name}, seed {seed}: {outcome}: {output.strip()}", file=sys.stderr, flush=True)
+            counts[outcome] += 1
+    return counts
 
 
 def play(argv: list[str]) -> int:
-    """The demo with these options, but of all its acts the load alone."""
+    """Run only the random workload of the quorum demo with the options ``argv``. Return the exit status."""
     from app.demo.demo_run import main_of
     from app.demo.replica_set import ReplicaSet
     from demo_hard_quorum import DEMO

@@ -1,4 +1,8 @@
-"""Mutants, tried: for each a copy of the tree, the patch, and the simulation of its world within a limit."""
+"""This module runs mutants and reports the results.
+
+A trial copies the source tree, applies one mutant's patch, and simulates the mutant's workload within a
+time limit. Each workload also has a control trial, which runs the unchanged code.
+"""
 
 import json
 import os
@@ -22,14 +26,14 @@ from app.system import REPEATABLE, python_path
 from proof.mutants import FOLDER, TOP, Mutant, apply, catalogue, copy_of_the_tree
 
 CONTROL = "as it is"
-# Where the histories of the code as it is are left.
+# The folder for the histories of the unchanged code.
 WHOLE = "whole"
-# Where a simulation leaves the history and the timeline of a run that broke something.
+# The folder where a simulation writes the history and the timeline of a run with a violation.
 RESULTS = "simulate-results"
-# What a simulation is made of.
+# The source folders that a simulation needs.
 _PARTS = ("app", "lab", "proof", "docs/examples")
-# How many times as long as its processor time a simulation may last, on a machine with much else to do; and
-# beyond that, in seconds, for the seeds that it is at when its time is over.
+# On a busy machine a simulation may last _BUSY times its processor time. It gets _GRACE_S more seconds for
+# the seeds that are in progress when its time is over.
 _BUSY, _GRACE_S = 20, 300.0
 _PROGRESS_S = 10.0
 
@@ -39,27 +43,47 @@ _ENDINGS: dict[int, Ending] = {0: "survived", 1: "convicted", 4: "undecided"}
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """How it ended."""
+    """The result of simulating one mutant.
+
+    Attributes:
+        mutant: The mutant, or a control.
+        ending: ``convicted`` if a checker killed the mutant, and ``survived`` if no violation was found.
+            ``undecided`` means that some run was inconclusive and the others found no violation.
+            ``crashed`` and ``timeout`` mean that the simulation gave no verdict.
+        seconds: The processor time used, including Python's start. Unlike elapsed time, it does not grow
+            on a busy machine.
+        seeds: The number of seeds run until the verdict.
+        operations: The number of operations run until the verdict.
+        judge: The name of the violated guarantee, if any.
+        sentence: The explanation of the verdict, or the last line of a crash's error output.
+    """
 
     mutant: Mutant
-    ending: Ending  # ``undecided``: a run broke off, so it shows nothing; the others show no violation
-    seconds: float  # of processor time, so that a busy machine doesn't count; Python's start included
-    seeds: int = 0  # until the verdict, as the operations
+    ending: Ending
+    seconds: float
+    seeds: int = 0
     operations: int = 0
-    judge: str = ""  # the promise that was broken
-    sentence: str = ""  # what the judge said, or the last words of a crash
+    judge: str = ""
+    sentence: str = ""
 
     @property
     def as_it_should_be(self) -> bool:
+        """Whether the result is the expected one: a mutant is killed, and a control survives."""
         return self.ending == ("survived" if self.mutant.name == CONTROL else "convicted")
 
 
 def simulated(
     mutant: Mutant, den: Path, seconds: float, first: int, *, seeds: int | None = None, shrink: bool = False
 ) -> Trial:
-    """Simulate its world by the code in ``den``, where the change is made already.
+    """Simulate a mutant's workload in a subprocess, and return the result.
 
-    With ``seeds`` so many of them, which take about so many seconds.
+    Args:
+        mutant: The mutant, whose patch must already be applied.
+        den: The patched copy of the source tree.
+        seconds: The limit on processor time for each core. With ``seeds``, an estimate of the time needed.
+        first: The first seed.
+        seeds: Run this many seeds instead of stopping after ``seconds``.
+        shrink: Whether to shrink a run that finds a violation.
     """
     command = [sys.executable, "-m", "proof", "simulate", "--json", "--world", mutant.world]
     command += [] if shrink else ["--no-shrink"]
@@ -67,49 +91,61 @@ def simulated(
     command += ["--export", WHOLE] if mutant.name == CONTROL else []
     began = _spent_s()
     try:
-        done = subprocess.run(  # its runs end with it, however it ends
+        process = subprocess.run(  # its child processes exit with it, however it exits
             [*command, "--cpu", "--seconds", f"{seconds:g}", "--from", str(first)],
             cwd=den, env={**os.environ, **REPEATABLE, "PYTHONPATH": python_path(den)}, check=False,
             capture_output=True, encoding="utf-8", errors="replace", timeout=_BUSY * seconds + _GRACE_S,
         )  # fmt: skip
     except subprocess.TimeoutExpired:
         return Trial(mutant, "timeout", _spent_s() - began)
-    return judged(mutant, done.returncode, done.stdout, done.stderr, _spent_s() - began)
+    return judged(mutant, process.returncode, process.stdout, process.stderr, _spent_s() - began)
 
 
 def _spent_s() -> float:
-    """Processor time of all that this process has started, and that has ended."""
+    """Return the processor time used by all child processes that have exited."""
     spent = os.times()
     return spent.children_user + spent.children_system
 
 
 def judged(mutant: Mutant, status: int, out: str, err: str, seconds: float) -> Trial:
-    """What a simulation's status and its words mean."""
+    """Turn the exit status and the output of ``simulate --json`` into a trial's result.
+
+    Args:
+        mutant: The mutant that was simulated.
+        status: The simulation's exit status.
+        out: Its standard output, whose last line is the JSON report.
+        err: Its standard error, which explains a crash.
+        seconds: The processor time that it used.
+    """
     try:
-        told = json.loads(out.strip().rpartition("\n")[2])  # the changed code may print before
+        report = json.loads(out.strip().rpartition("\n")[2])  # the mutant may print earlier lines
     except ValueError:
         last = (err.strip().splitlines() or [f"status {status}, without a word"])[-1]
         return Trial(mutant, "crashed", seconds, sentence=last)
-    world = told["worlds"][mutant.world]
+    world = report["worlds"][mutant.world]
     ending = _ENDINGS.get(status, "crashed")
-    judge = told["judge"] or ""
-    return Trial(mutant, ending, seconds, world["seeds"], world["operations"], judge, told["sentence"])
+    judge = report["judge"] or ""
+    return Trial(mutant, ending, seconds, world["seeds"], world["operations"], judge, report["sentence"])
 
 
 def chosen(names: Sequence[str] | None) -> list[Mutant]:
-    """The mutants of these names, or of these worlds, each world's unchanged code first.
+    """Return the selected mutants by workload, each workload preceded by its control.
 
-    Raises BadSettingError.
+    Args:
+        names: Names of mutants or workloads, or WORKLOAD/MUTANT. None or an empty list selects all mutants.
+
+    Raises:
+        BadSettingError: A name matches nothing.
     """
     known = catalogue()
-    strange = {*(names or ())} - {name for one in known for name in _names(one)}
-    if strange:
-        raise BadSettingError(f"there is no mutant {min(strange)!r}: {FOLDER} has them all")
-    wanted = [one for one in known if not names or _names(one) & {*names}]
-    # A world's code as it is: with the same seeds and the same judges nothing may be found. An empty patch.
-    worlds = {one.world for one in wanted}
+    unknown = {*(names or ())} - {name for mutant in known for name in _names(mutant)}
+    if unknown:
+        raise BadSettingError(f"there is no mutant {min(unknown)!r}: {FOLDER} has them all")
+    wanted = [mutant for mutant in known if not names or _names(mutant) & {*names}]
+    # A control has an empty patch. The same seeds and checkers must find no violation in it.
+    worlds = {mutant.world for mutant in wanted}
     controls = [Mutant(CONTROL, world, "Nothing is changed.", Path(os.devnull)) for world in worlds]
-    return sorted([*controls, *wanted], key=lambda one: one.world)
+    return sorted([*controls, *wanted], key=lambda mutant: mutant.world)
 
 
 def _names(mutant: Mutant) -> set[str]:
@@ -143,26 +179,36 @@ def progress(label: str, seconds: float, every_s: float = _PROGRESS_S) -> Iterat
 
 
 def all_of(mutants: Sequence[Mutant], seconds: float, first: int, histories: Path | None) -> list[Trial]:
-    """One after the other, since each keeps all cores busy; each is told of as it ends.
+    """Run a trial for each mutant, print each result as it arrives, and return all results.
 
-    ``histories``: a folder for them. Raises DoesNotApply.
+    The trials run one at a time, because each keeps all cores busy.
+
+    Args:
+        mutants: The mutants and controls, in the order to run them.
+        seconds: Each trial's limit on processor time for each core.
+        first: The first seed.
+        histories: A folder to export the histories to, or None.
+
+    Raises:
+        DoesNotApply: A patch does not match the source code.
     """
     trials = []
     for number, mutant in enumerate(mutants, 1):
         label = f"trial {number} of {len(mutants)}, {mutant.world}/{mutant.name}"
-        with progress(label, seconds), tempfile.TemporaryDirectory(prefix="power-") as den:
-            apply(mutant.patch, copy_of_the_tree(Path(den), _PARTS))
-            trials.append(simulated(mutant, Path(den), seconds, first))
+        with progress(label, seconds), tempfile.TemporaryDirectory(prefix="power-") as workdir:
+            apply(mutant.patch, copy_of_the_tree(Path(workdir), _PARTS))
+            trials.append(simulated(mutant, Path(workdir), seconds, first))
             if histories is not None:
-                export(trials[-1], Path(den), histories)
+                export(trials[-1], Path(workdir), histories)
         tell(trials[-1])
     return trials
 
 
 def export(trial: Trial, den: Path, to: Path) -> None:
-    """Keep what a trial has left in ``den``: the code's own histories, and the one that convicts a mutant.
+    """Copy the histories that a trial left in its source tree ``den`` to the folder ``to``.
 
-    A line of ``verdicts.jsonl`` says what the judge said of that one.
+    Histories of the unchanged code go to ``whole``. The history that killed a mutant goes to ``broken``,
+    and the checker's verdict on it is appended to ``verdicts.jsonl``.
     """
     for history in (den / WHOLE).glob("*.jsonl"):
         (to / "whole").mkdir(parents=True, exist_ok=True)
@@ -171,19 +217,19 @@ def export(trial: Trial, den: Path, to: Path) -> None:
         (to / "broken").mkdir(parents=True, exist_ok=True)
         name = f"{trial.mutant.name}-{history.name}"
         shutil.copy(history, to / "broken" / name)
-        said = {"history": f"broken/{name}", "judge": trial.judge, "sentence": trial.sentence}
+        record = {"history": f"broken/{name}", "judge": trial.judge, "sentence": trial.sentence}
         with (to / "verdicts.jsonl").open("a", encoding="utf-8") as verdicts:
-            verdicts.write(f"{json.dumps(said)}\n")
+            verdicts.write(f"{json.dumps(record)}\n")
 
 
 _PLACE = re.compile(r"(<!-- table: (?P<world>\w+) -->\n)(.*?)(<!-- end of table -->)", re.DOTALL)
-# Rows of a table that the last row of a room can read.
+# The most rows of a table that can be read from the back of a classroom.
 _SCREENFUL = 25
 _SEEDS = re.compile(r"\| ([\d,]+) \| [\d,]+ \| [\d.]+ \|")
 
 
 def tell(trial: Trial) -> None:
-    """One line, as soon as it is known."""
+    """Print a trial's result on one line, marked with "!" if it is unexpected."""
     name = f"{trial.mutant.world}/{trial.mutant.name}"
     mark = " " if trial.as_it_should_be else "!"
     size = f"{trial.seeds:5} seeds {trial.operations:7} operations {trial.seconds:5.1f} s"
@@ -192,33 +238,43 @@ def tell(trial: Trial) -> None:
 
 
 def into(page: str, trials: Sequence[Trial], seconds: float) -> str:
-    """``page`` with the table of each world that was tried, in its place."""
+    """Return the Markdown text ``page`` with a new table for each workload that has trials.
+
+    Args:
+        page: Text in which ``<!-- table: WORKLOAD -->`` and ``<!-- end of table -->`` enclose each table.
+        trials: The results. The tables of other workloads stay as they are.
+        seconds: The time limit that the trials had.
+    """
 
     def current(place: re.Match[str]) -> str:
-        tried = [one for one in trials if one.mutant.world == place["world"]]
+        tried = [trial for trial in trials if trial.mutant.world == place["world"]]
         return place[1] + ("\n".join([*as_markdown(tried, seconds), ""]) if tried else place[3]) + place[4]
 
     return _PLACE.sub(current, page)
 
 
 def worth(seeds: Mapping[str, int]) -> str:
-    """What so many seeds of each world say of a protocol: how many of its mutants they convict."""
+    """Return a sentence that says how many mutants a simulation of this size kills, by proof/power.md.
+
+    Args:
+        seeds: The number of seeds that were run, by workload.
+    """
     shares = []
     for place in _PLACE.finditer((TOP / "proof" / "power.md").read_text(encoding="utf-8")):
         needed = [int(number.replace(",", "")) for number in _SEEDS.findall(place[3])]
         if given := seeds.get(place["world"]):
-            shares.append(f"{place['world']} {sum(one <= given for one in needed)} of {len(needed)}")
+            shares.append(f"{place['world']} {sum(count <= given for count in needed)} of {len(needed)}")
     return f"wrong protocols that so many seeds convict: {', '.join(shares) or 'not known'}"
 
 
 def as_markdown(trials: Sequence[Trial], seconds: float) -> Iterator[str]:
-    """Of one world."""
+    """Yield the Markdown lines for the trials of one workload, whose time limit was ``seconds``."""
     for trial in trials:
         if trial.mutant.name == CONTROL:
             held = "held" if trial.as_it_should_be else f"**{trial.ending}**"
             size = f"{counted(trial.seeds, 'seed')}, {counted(trial.operations, 'operation')}, {seconds:g} s"
             yield f"The code as it is: {held} ({size}).\n"
-    rows = [_row(one) for one in trials if one.mutant.name != CONTROL]
+    rows = [_row(trial) for trial in trials if trial.mutant.name != CONTROL]
     for begin in range(0, max(1, len(rows)), _SCREENFUL):
         head = "| what it makes untrue | mutant | seeds | operations | seconds | judge |"
         yield f"\n{head}" if begin else head
@@ -235,13 +291,13 @@ def _row(trial: Trial) -> str:
 
 
 def verdict(trials: Sequence[Trial]) -> Verdict:
-    """Held if every mutant was convicted by a judge, and nothing was found in the code as it is."""
-    wrong = [one for one in trials if not one.as_it_should_be]
-    controls = [one for one in trials if one.mutant.name == CONTROL]
+    """Return ``held`` if every mutant was killed and every control survived, and otherwise ``violated``."""
+    wrong = [trial for trial in trials if not trial.as_it_should_be]
+    controls = [trial for trial in trials if trial.mutant.name == CONTROL]
     mutants = len(trials) - len(controls)
     if wrong:
-        names = ", ".join(f"{one.mutant.world}/{one.mutant.name} {one.ending}" for one in wrong)
+        names = ", ".join(f"{trial.mutant.world}/{trial.mutant.name} {trial.ending}" for trial in wrong)
         return Verdict("violated", f"{len(wrong)} of {len(trials)} trials ended otherwise: {names}")
-    slowest = max((one.seconds for one in trials if one not in controls), default=0.0)
+    slowest = max((trial.seconds for trial in trials if trial not in controls), default=0.0)
     size = f"{counted(mutants, 'mutant')}, the slowest after {slowest:.0f} s"
     return Verdict("held", f"each was convicted by a judge ({size}), and the code as it is by none")

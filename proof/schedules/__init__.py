@@ -1,4 +1,7 @@
-"""``make schedules``: every order of events in two small worlds, which worlds.py has, with the search."""
+"""This package model-checks the quorum and primary-backup rules (``make schedules``).
+
+It explores every order of events in two small models. The models and the search are in worlds.py.
+"""
 
 import argparse
 from pathlib import Path
@@ -7,12 +10,17 @@ SUMMARY = "Every order of events in a small world: do the rules hold, and does e
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the command's options to ``parser``."""
     parser.add_argument("--steps", action="store_true", help="say the steps to each broken promise")
     parser.add_argument("--timeline", type=Path, metavar="FILE", help="draw what the clients of a quorum saw")
 
 
 def run(options: argparse.Namespace) -> str:
-    """``held``: the rules as they are keep their promise in every state, and with one bent they don't."""
+    """Check every model, print the results and return the verdict's outcome.
+
+    The outcome is ``held`` if the real rules keep their guarantee in every state, and every mutated rule
+    leads to a violation.
+    """
     from app.demo.drawing import writable
 
     with writable(options.timeline):
@@ -27,8 +35,10 @@ def _explored(options: argparse.Namespace) -> str:
     wrong, chapters = [], []
     for name, world in {**BENT, **WHOLE}.items():
         found = search(world)
-        said = f"broken after {len(found.steps)} steps" if found.steps else f"kept in {found.states:,} states"
-        print(f"{name:36}{said}", *(found.steps if options.steps else ()), sep="\n    ", flush=True)
+        summary = (
+            f"broken after {len(found.steps)} steps" if found.steps else f"kept in {found.states:,} states"
+        )
+        print(f"{name:36}{summary}", *(found.steps if options.steps else ()), sep="\n    ", flush=True)
         wrong += [name] if (name in BENT) != bool(found.steps) else []
         if isinstance(found.broken, RegisterState):
             chapters.append(Chapter(name, seen := history(found.broken), check_registers(seen)))

@@ -1,9 +1,14 @@
-"""Every schedule of a small world: where random seeds say "not seen", this says "not there".
+"""This module has small models of the quorum and primary-backup protocols, and a model checker for them.
 
-The protocols' own decisions are asked in every order of events that a few participants allow, the nearest
-first, so a counterexample is a shortest one (explicit-state model checking: Clarke, Emerson & Sistla, 1986).
-A lost message, a dead host and a writer that gives up need no step: they are what never comes next, and the
-promise is judged after every step.
+Random seeds can only show that no violation was seen. An exhaustive search shows that a model has none.
+The models call the protocols' own decision functions, in every order of events that a few participants
+allow. The search is breadth-first, so a counterexample is as short as possible (explicit-state model
+checking: Clarke, Emerson & Sistla, 1986).
+
+A lost message, a dead host and a writer that gives up need no step of their own. Each is a step that is
+never taken, and the guarantee is checked after every step.
+
+A model has an initial state ``begin`` and the methods ``steps``, ``alike`` and ``breaks``.
 """
 
 from collections import Counter, deque
@@ -20,7 +25,13 @@ from app.consistency.engine.versions import UNWRITTEN, Version, Versioned
 
 
 class Found(NamedTuple):
-    """How many states were seen; and the fewest steps to one that breaks the promise, if any does."""
+    """The result of a search.
+
+    Attributes:
+        states: The number of distinct states seen.
+        steps: A shortest path to a state that violates the guarantee. It is empty if there is no such state.
+        broken: The violating state, or None.
+    """
 
     states: int
     steps: tuple[str, ...] = ()
@@ -28,17 +39,20 @@ class Found(NamedTuple):
 
 
 def search(world: Any) -> Found:
-    """Visit the states, the nearest first; of those that are alike one alone, since they have one future."""
+    """Search the states of the model ``world`` breadth-first, until one violates the guarantee.
+
+    States with the same ``world.alike`` key have the same future, so only one of them is visited.
+    """
     seen: set[Hashable] = {world.alike(world.begin)}
     waiting: deque[tuple[Any, tuple[str, ...]]] = deque([(world.begin, ())])
     while waiting:
-        now, steps = waiting.popleft()
-        for step, after in world.steps(now):
-            if (key := world.alike(after)) not in seen:
+        state, steps = waiting.popleft()
+        for step, successor in world.steps(state):
+            if (key := world.alike(successor)) not in seen:
                 seen.add(key)
-                if world.breaks(after):
-                    return Found(len(seen), (*steps, step), after)
-                waiting.append((after, (*steps, step)))
+                if world.breaks(successor):
+                    return Found(len(seen), (*steps, step), successor)
+                waiting.append((successor, (*steps, step)))
     return Found(len(seen))
 
 
@@ -46,23 +60,42 @@ def search(world: Any) -> Found:
 
 
 class Access(NamedTuple):
-    """A read, or a write. It ends as soon as it can: then it promises most."""
+    """The state of one read or write.
+
+    An operation completes as early as it can, because linearizability then constrains it the most.
+
+    Attributes:
+        client: The name of the client that makes the call.
+        writes: The value to write, or None for a read.
+        told: Each replica's response in the current phase, or None if it has not responded.
+        offers: The value that the second phase stores at the replicas. It is None in the first phase.
+        began: The step at which the operation began, or 0 if it has not begun.
+        ended: The step at which the operation completed, or 0 if it has not completed.
+    """
 
     client: str
     writes: bytes | None = None
-    told: tuple[Versioned | None, ...] = (None,) * 3  # what each replica holds, once it has answered
-    offers: Versioned | None = None  # what the replicas are to hold, in the second phase
-    began: int = 0  # at this step; 0 if it hasn't yet
+    told: tuple[Versioned | None, ...] = (None,) * 3
+    offers: Versioned | None = None
+    began: int = 0
     ended: int = 0
 
     @property
     def value(self) -> str | None:
-        """What it writes, or has returned."""
+        """The value that a write writes or that a completed read returned, or None if there is none."""
         returned = self.offers.value if self.offers and self.ended else b""
         return (self.writes or returned).decode() or None
 
 
 class RegisterState(NamedTuple):
+    """A state of the quorum model.
+
+    Attributes:
+        replicas: The value that each replica holds.
+        calls: All operations, including those that have not begun.
+        step: The number of steps taken so far.
+    """
+
     replicas: tuple[Versioned, ...]
     calls: tuple[Access, ...]
     step: int = 0
@@ -75,7 +108,18 @@ TWO_OF_THREE = quorum.Quorum(n=3, w=2, r=2)
 
 @dataclass(frozen=True)
 class Quorums:
-    """The rules of app/consistency/quorum.py."""
+    """A model of one register that follows the rules of app/consistency/quorum.py.
+
+    Each rule is a field, so that a mutated rule can replace it.
+
+    Attributes:
+        begin: The initial state.
+        size: The quorum sizes N, W and R.
+        newest: Selects the response that a read returns.
+        next_version: Chooses the version of a write.
+        adopts: Says whether a replica accepts an offered version.
+        needs_write_back: Says whether a read must store its value before it returns.
+    """
 
     begin: RegisterState = THREE_REPLICAS
     size: quorum.Quorum = TWO_OF_THREE
@@ -85,24 +129,28 @@ class Quorums:
     needs_write_back: Callable[..., bool] = quorum.needs_write_back
 
     def steps(self, now: RegisterState) -> Iterator[tuple[str, RegisterState]]:
-        """A call reaches a replica. It takes what is offered, if that is newer, and tells what it holds."""
+        """Yield a description and the resulting state for each step that is possible in the state ``now``.
+
+        In a step, one request reaches one replica. The replica adopts the offered value if it is newer,
+        and responds with the value that it then holds.
+        """
         step = now.step + 1
         for number, call in enumerate(now.calls):
-            if any(one.client == call.client and not one.ended for one in now.calls[:number]):
-                continue  # a client does one thing after the other
+            if any(earlier.client == call.client and not earlier.ended for earlier in now.calls[:number]):
+                continue  # a client makes one call at a time
             for at, held in enumerate(now.replicas):
                 if call.told[at] is None:
                     takes = call.offers and self.adopts(held.version, call.offers.version)
                     holds = call.offers if takes else held
-                    told = call._replace(told=_put(call.told, at, holds), began=call.began or step)
-                    after = self._answered(told, step)
-                    does = f"{call.client} {'stores at' if call.offers else 'asks'} replica {at + 1}"
+                    answered = call._replace(told=_put(call.told, at, holds), began=call.began or step)
+                    after = self._answered(answered, step)
+                    description = f"{call.client} {'stores at' if call.offers else 'asks'} replica {at + 1}"
                     ends = f", and is done: {after.value}" if after.ended == step else ""
                     replicas, calls = _put(now.replicas, at, holds), _put(now.calls, number, after)
-                    yield does + ends, RegisterState(replicas, calls, step)
+                    yield description + ends, RegisterState(replicas, calls, step)
 
     def _answered(self, call: Access, step: int) -> Access:
-        """What the client makes of one more answer."""
+        """Return the operation's state after its client has processed one more response."""
         answers = {at: held for at, held in enumerate(call.told) if held}
         if not call.offers:
             if len(answers) < (max(self.size.r, self.size.w) if call.writes else self.size.r):
@@ -113,33 +161,40 @@ class Quorums:
                 offers = self.newest(answers.values())
                 if not self.needs_write_back(answers, self.size):
                     return call._replace(offers=offers, told=(offers,) * 3, ended=step)
-            have = quorum.holders(answers, offers.version)
-            told = tuple(held if at in have else None for at, held in enumerate(call.told))
-            return call._replace(offers=offers, told=told)
+            holders = quorum.holders(answers, offers.version)
+            responses = tuple(held if at in holders else None for at, held in enumerate(call.told))
+            return call._replace(offers=offers, told=responses)
         is_stored = len(quorum.holders(answers, call.offers.version)) >= self.size.w
         return call._replace(ended=step) if is_stored and not call.ended else call
 
     def alike(self, now: RegisterState) -> Hashable:
-        """Replicas have no names, and of an ended call only what one would still take goes on."""
+        """Return a key that is equal for equivalent states.
+
+        Replicas are interchangeable, so the key ignores their order. Step numbers matter only for which
+        operations completed before which others began. Of a completed operation's requests, only those
+        that a replica would still adopt matter.
+        """
         replicas = Counter(
             (held, *(self._goes_on(call, call.told[at], held) for call in now.calls))
             for at, held in enumerate(now.replicas)
         )
-        calls = [(one.offers, *(0 < other.ended < one.began for other in now.calls)) for one in now.calls]
+        calls = [(call.offers, *(0 < other.ended < call.began for other in now.calls)) for call in now.calls]
         return frozenset(replicas.items()), tuple(calls), tuple(call.ended > 0 for call in now.calls)
 
     def _goes_on(self, call: Access, told: Versioned | None, held: Versioned) -> Versioned | None:
+        """Return what still matters of a call at one replica, whose response is ``told``."""
         if not call.offers or not call.ended:
             return told
         return None if told or not self.adopts(held.version, call.offers.version) else call.offers
 
     def breaks(self, now: RegisterState) -> bool:
+        """Return whether an operation has just completed and the history is not linearizable."""
         has_ended = any(call.ended == now.step for call in now.calls)
         return has_ended and check_registers(history(now)).outcome == "violated"
 
 
 def history(now: RegisterState) -> History:
-    """What the clients have seen, for the checker and its timeline: a step takes a second."""
+    """Return the clients' history up to the state ``now``, for the checker. Each step takes one second."""
     return History.of(
         Operation(
             call.client, "write" if call.writes else "read", "x", call.value,
@@ -163,19 +218,36 @@ OUTCOMES = {decision: Outcome.of(decision, FIRST, DIGEST) for decision in get_ar
 
 
 class PairState(NamedTuple):
-    """``a`` leads, and ``b`` is its backup until it takes over."""
+    """A state of the primary-backup model, in which ``a`` is the primary until its backup ``b`` takes over.
+
+    Attributes:
+        epoch: The current epoch.
+        published: Whether ``a`` has the payload on its disk and has published it.
+        copied: Whether ``b`` has the payload on its disk.
+        does: The action that ``b`` has begun. It is based on what ``b`` saw then, which may be stale.
+        ack: The transaction's ACK, if there is one.
+        outcome: The transaction's outcome, once it is decided.
+    """
 
     epoch: Epoch = FIRST
-    published: bool = False  # a has it on disk
-    copied: bool = False  # b, too
-    does: str = ""  # what b has begun, by what it saw then
+    published: bool = False
+    copied: bool = False
+    does: str = ""
     ack: Ack | None = None
     outcome: Outcome | None = None
 
 
 @dataclass(frozen=True)
 class Pairs:
-    """One transaction, by the rules of app/consistency/primary_backup.py."""
+    """A model of one transaction that follows the rules of app/consistency/primary_backup.py.
+
+    Each rule is a field, so that a mutated rule can replace it.
+
+    Attributes:
+        is_valid_ack: Says whether an ACK allows the primary to commit.
+        takeover_decision: Decides a transaction that a new primary finds undecided.
+        backup_step: Chooses the backup's next action.
+    """
 
     is_valid_ack: Callable[..., bool] = pair.is_valid_ack
     takeover_decision: Callable[..., Decision] = pair.takeover_decision
@@ -183,6 +255,7 @@ class Pairs:
     begin = PairState()
 
     def steps(self, now: PairState) -> Iterator[tuple[str, PairState]]:
+        """Yield a description and the resulting state for each step that is possible in the state ``now``."""
         a_leads, undecided, does = now.epoch == FIRST, now.published and not now.outcome, now.does
         is_valid = now.ack is not None and self.is_valid_ack(now.ack, FIRST, DIGEST)
         settled = self.takeover_decision(now.ack, (FIRST, SECOND), DIGEST)
@@ -204,14 +277,15 @@ class Pairs:
                 yield step, now._replace(**changes)
 
     def alike(self, now: PairState) -> Hashable:
+        """Return the state as its own key, because this model has no symmetry to exploit."""
         return now
 
     def breaks(self, now: PairState) -> bool:
-        """Whether it is committed, and b doesn't have it."""
+        """Return whether the transaction is committed although ``b`` has no copy of the payload."""
         return now.outcome == OUTCOMES["committed"] and not now.copied
 
 
-# --- the rules as they are, and with each one bent --------------------------------------------------------
+# --- the real rules (WHOLE), and models with one mutated rule each (BENT) ---------------------------------
 
 WHOLE: Mapping[str, Quorums | Pairs] = {"the rules of a quorum": Quorums(), "the rules of a pair": Pairs()}
 BENT: Mapping[str, Quorums | Pairs] = {

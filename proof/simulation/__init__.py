@@ -1,9 +1,12 @@
-"""``make simulate``: one seed, one run. The project's own code on lab/simulated's servers, in virtual time.
+"""This package implements deterministic simulation testing (``make simulate``).
 
-simulated_stage  what every world stands on, and what harms it
-worlds           one file for each; another week has its demo
-scenarios        the scripted fault schedules of the workload ``recovery``
-command          a process for each run; report: what came of it
+The project's own code runs against the simulated servers of lab/simulated, in virtual time. One seed
+determines one run completely. In the code, a workload is called a "world".
+
+- ``simulated_stage`` has the harness and the fault injection that all workloads share.
+- ``worlds`` has a NAME_world.py for each workload. A course module uses its demo as its workload.
+- ``scenarios`` has the scripted fault schedules of the workload ``recovery``.
+- ``command`` starts a process for each run, and ``report`` summarizes the results.
 """
 
 import argparse
@@ -20,13 +23,14 @@ from proof.simulation.processors import usable_processors
 SUMMARY = "Seed after seed on a simulated ensemble, in virtual time; then: was a promise broken?"
 _FILES = (Path(__file__).parent / "worlds").glob("*_world.py")
 WORLDS = tuple(sorted(file.stem.removesuffix("_world") for file in _FILES))
-# Of other weeks the demos are worlds.
+# The course modules whose demos serve as workloads.
 THEIRS = tuple(name for name in scripts() if name not in WORLDS)
 SECONDS = 60.0
 _WITH_WORKERS = {"worker", "update", "recovery"}
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the command's options to ``parser``."""
     add, seconds = parser.add_argument, number_of("seconds", 0.001, 24.0 * 3600)
     seeds, processes, clients, operations = (
         number_of(what, 1, 999_999) for what in ("seeds", "processes", "clients", "operations")
@@ -62,7 +66,13 @@ def _numbers(text: str) -> list[int]:
 
 
 def run(options: argparse.Namespace) -> str:
-    """The outcome: held, violated, in doubt."""
+    """Run the simulation and return the verdict's outcome: ``held``, ``violated`` or ``in doubt``.
+
+    The program first restarts itself if the environment variables that make runs repeatable are not set.
+
+    Raises:
+        BadSettingError: All selected workloads run workers, and the system is not POSIX.
+    """
     if not REPEATABLE.items() <= os.environ.items():
         begin_again("-m", "proof", *sys.argv[1:])
     from app.demo.drawing import writable

@@ -1,8 +1,9 @@
-"""``make simulate``: seed after seed of every world, until the time is over or a promise is broken.
+"""This module runs seeds of each workload until the time is over or a guarantee is violated.
 
-Each run has a process: it shares nothing with another, its memory and its time are bounded. It is forked from
-a parent that has imported everything and has started nothing: no hub, no client. On Windows it imports all
-that itself, which takes half as long as a run, and its memory has no bound.
+Each run has its own process, so runs share nothing, and their memory and time can be limited. The process
+is forked from a parent that has imported everything but has started no eventlet hub and no client. On
+Windows the child does the imports itself, which takes half as long as a run, and its memory is not
+limited.
 """
 
 import argparse
@@ -28,12 +29,12 @@ from proof.simulation.report import Tally, shrunk
 from proof.simulation.scratch import remove_scratch_folders
 from proof.simulation.simulated_stage import Played, Script
 
-# Between two lines of progress: on a terminal, where each takes the place of the last; and in a log.
+# Seconds between progress lines: on a terminal, where each line overwrites the last, and in a log.
 _PROGRESS_S, _LOGGED_S = 0.5, 10.0
 
 
 def simulate(options: argparse.Namespace) -> str:
-    """Play, print the table, keep what broke; returns the verdict's outcome."""
+    """Run the seeds, save any violating run, print the report, and return the verdict's outcome."""
     progress = _Progress(options)
     tallies = {world: Tally(world) for world in options.worlds}
     began_s = time.monotonic()
@@ -41,12 +42,12 @@ def simulate(options: argparse.Namespace) -> str:
 
     def spent_s() -> float:
         if options.cpu:
-            return sum(one.seconds for one in tallies.values()) / int(options.processes)
+            return sum(tally.seconds for tally in tallies.values()) / int(options.processes)
         return time.monotonic() - began_s
 
     def enough() -> bool:
         late = is_timed and spent_s() >= options.seconds
-        return late or any(one.broken for one in tallies.values())
+        return late or any(tally.broken for tally in tallies.values())
 
     runs = play_all(
         _scripts(options, tallies),
@@ -60,45 +61,47 @@ def simulate(options: argparse.Namespace) -> str:
             report.keep(played, options.export)
         progress.show(tallies, spent_s())
     progress.end()
-    for one in tallies.values():
-        if one.broken is not None:
-            one.broken = _kept(one.broken, options)
-    said = report.verdict(list(tallies.values()))
+    for tally in tallies.values():
+        if tally.broken is not None:
+            tally.broken = _kept(tally.broken, options)
+    verdict = report.verdict(list(tallies.values()))
     if options.json:
-        print(json.dumps(report.as_json(list(tallies.values()), said)))
-        return said.outcome
+        print(json.dumps(report.as_json(list(tallies.values()), verdict)))
+        return verdict.outcome
     print("\n".join(report.lines(list(tallies.values()))))
-    for doubtful in [played for one in tallies.values() for played in one.doubtful][:5]:
+    for doubtful in [played for tally in tallies.values() for played in tally.doubtful][:5]:
         print(f"in doubt: {report.command(doubtful.script)}")
-    seeds = {one.world: one.seeds for one in tallies.values()}
-    told = f"{worth(seeds)}\n" if said.outcome == "held" else ""
-    print(f"{told}VERDICT {said.outcome}: {said.sentence}", flush=True)
-    return said.outcome
+    seeds = {tally.world: tally.seeds for tally in tallies.values()}
+    mutant_line = f"{worth(seeds)}\n" if verdict.outcome == "held" else ""
+    print(f"{mutant_line}VERDICT {verdict.outcome}: {verdict.sentence}", flush=True)
+    return verdict.outcome
 
 
 def _scripts(options: argparse.Namespace, tallies: dict[str, Tally]) -> Iterator[Script]:
-    """One after another, of the world that has had the least time; or the one that was asked for."""
+    """Yield the runs to start: the requested seed, or the next seed of the workload with the least time."""
     if options.seed is not None:
         limits = {"clients": options.clients, "operations": options.operations, "faults": options.faults}
         yield from (Script(world, options.seed, **limits) for world in options.worlds)
         return
-    given = dict.fromkeys(options.worlds, 0)
+    started = dict.fromkeys(options.worlds, 0)
 
     def cost(world: str) -> tuple[float, int]:
-        """Runs under way count as well, at the price of the others."""
-        return tallies[world].seconds / max(tallies[world].seeds, 1) * given[world], given[world]
+        """Estimate a workload's time. A run in progress counts as much as an average finished run."""
+        return tallies[world].seconds / max(tallies[world].seeds, 1) * started[world], started[world]
 
-    while open_to := [one for one, seeds in given.items() if options.seeds is None or seeds < options.seeds]:
-        chosen = min(open_to, key=cost)
-        yield Script(chosen, options.first + given[chosen])
-        given[chosen] += 1
+    while unfinished := [
+        name for name, seeds in started.items() if options.seeds is None or seeds < options.seeds
+    ]:
+        chosen = min(unfinished, key=cost)
+        yield Script(chosen, options.first + started[chosen])
+        started[chosen] += 1
 
 
 def _kept(found: Played, options: argparse.Namespace) -> Played:
-    """Make it small, write it down, and say how to repeat it."""
+    """Shrink a violating run, save its history and timeline, and print how to repeat it."""
     if (
         options.shrink and options.seed is None and found.script.world != "recovery"
-    ):  # its schedules are fixed
+    ):  # the scenarios of ``recovery`` are fixed, so they cannot be shrunk
         print(f"{found.script.world}, seed {found.script.seed}: violated; making it smaller", file=sys.stderr)
         found = shrunk(found, play_one, time.monotonic)
     path = report.keep(found, Path(RESULTS))
@@ -113,7 +116,7 @@ def _kept(found: Played, options: argparse.Namespace) -> Played:
 
 
 class _Progress:
-    """A line that says where it stands."""
+    """The progress line on standard error."""
 
     def __init__(self, options: argparse.Namespace) -> None:
         self._on_terminal = sys.stderr.isatty()
@@ -124,8 +127,8 @@ class _Progress:
         if now_s < self._next_s:
             return
         self._next_s = now_s + (_PROGRESS_S if self._on_terminal else _LOGGED_S)
-        seeds = ", ".join(f"{one.world} {one.seeds:,}" for one in tallies.values())
-        operations = sum(one.operations for one in tallies.values())
+        seeds = ", ".join(f"{tally.world} {tally.seeds:,}" for tally in tallies.values())
+        operations = sum(tally.operations for tally in tallies.values())
         of = f" of {self._seconds:g}" if self._seconds else ""
         line = f"simulate: {now_s:.0f}{of} s; seeds: {seeds}; {operations:,} operations"
         sys.stderr.write(f"\r\033[K{line}" if self._on_terminal else f"{line}\n")
@@ -136,8 +139,9 @@ class _Progress:
             sys.stderr.write("\r\033[K")
 
 
-# A run takes a second or two of processor time, a long one of the pair twenty; that lasts many times as long
-# on a machine with much else to do. And some 100 MB: numpy's libraries alone reserve a gigabyte.
+# A run takes a second or two of processor time, and a long primary-backup run takes twenty. On a busy machine
+# the elapsed time is many times longer. A run uses about 100 MB, but numpy's libraries alone reserve a
+# gigabyte of address space.
 _MOST_PROCESSOR_S = 300
 _MOST_S = 12.0 * _MOST_PROCESSOR_S
 _MOST_BYTES = 4 << 30
@@ -185,12 +189,12 @@ def play_all(
 
 
 def play_one(script: Script) -> Played:
-    """As :func:`play_all`, of one."""
+    """Run one script in its own process, and return the result."""
     return next(play_all(iter([script]), 1, lambda: False))[0]
 
 
 def _start(script: Script, cpu_s: float | None) -> tuple[Connection, BaseProcess]:
-    world(script.world)  # once: it takes as long as half a run
+    world(script.world)  # import once in the parent: importing takes as long as half a run
     reading, writing = _PROCESSES.Pipe(duplex=False)
     process = _PROCESSES.Process(target=_in_the_child, args=(script, writing, cpu_s))
     process.start()
@@ -199,11 +203,11 @@ def _start(script: Script, cpu_s: float | None) -> tuple[Connection, BaseProcess
 
 
 def _told(script: Script, result: Connection, process: BaseProcess, lasted_s: float) -> tuple[Played, float]:
-    """By a run that has ended, or has to end now."""
+    """Return the result and the seconds of a run that has finished or timed out, and end its process."""
     try:
         if result.poll():
-            told: tuple[Played, float] = result.recv()
-            return told
+            received: tuple[Played, float] = result.recv()
+            return received
         why = f"it took longer than {_MOST_S:g} s"
     except (EOFError, OSError):
         why = f"its process ended without a word, or took {_MOST_PROCESSOR_S} s"
@@ -221,14 +225,16 @@ def _end(result: Connection, process: BaseProcess) -> None:
 
 
 def _in_the_child(script: Script, result: Connection, cpu_s: float | None) -> None:
-    """Never returns: what a fork inherits is not to be run twice."""
+    """Run a script and send the result. Never return, or the parent's inherited code would run twice."""
     try:
-        # What is played may print: a person may read it, and the parent's report is for a program.
+        # The code under test may print. Show that on a terminal, but keep it out of the parent's report,
+        # which a program may parse.
         with Path(os.devnull).open("wb") as nothing:
             os.dup2(2 if sys.stderr.isatty() else nothing.fileno(), 1)
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent ends us
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent kills this process
         Thread(target=_end_with_the_parent, daemon=True).start()
-        gc.disable()  # a run is short; collecting would copy all that was imported, a tenth of its time
+        # A run is short. Collecting would copy all imported objects and cost a tenth of its time.
+        gc.disable()
         _limit(cpu_s)
         result.send((play_here(script), time.process_time()))
     finally:

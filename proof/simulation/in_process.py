@@ -1,4 +1,8 @@
-"""One run in this process; and seeds one after another where there is no other, as in a browser's tab."""
+"""This module runs simulations in the current process.
+
+It runs one seed for a child process of ``command``. It can also run a series of seeds where no process can
+be started, as in a browser.
+"""
 
 import runpy
 import sys
@@ -26,7 +30,7 @@ from proof.simulation.simulated_stage import Played, Script
 
 
 def world(name: str) -> Callable[[Script], Played]:
-    """What plays it: its module, or its week's demo."""
+    """Return the function that runs the workload ``name``, from its module or a course module's demo."""
     if name in WORLDS:
         play: Callable[[Script], Played] = import_module(f"proof.simulation.worlds.{name}_world").play
         return play
@@ -34,29 +38,30 @@ def world(name: str) -> Callable[[Script], Played]:
 
 
 def _play_demo(demo: Path, script: Script) -> Played:
-    """A week that has no other world: its full protocol. Of the faults either all happen or none."""
+    """Run a course module's demo with the full protocol. Either all faults are injected or none."""
     options = ["--protocol", "full", "--simulated", "--seed", str(script.seed)]
     for name, value in (("clients", script.clients), ("operations", script.operations)):
         options += [f"--{name}", str(value)] if value else []
     options += ["--faults", "none"] if script.faults is not None else []
     begin(script.seed)
     sys.path.append(str(demo.parent))
-    with TemporaryDirectory() as den, redirect_stdout(StringIO()) as screen:
-        file = Path(den, "history")
-        own: Demo[Any] = runpy.run_path(str(demo))["DEMO"]
-        main_of(own, [*options, "--history", str(file)])
+    with TemporaryDirectory() as workdir, redirect_stdout(StringIO()) as screen:
+        file = Path(workdir, "history")
+        definition: Demo[Any] = runpy.run_path(str(demo))["DEMO"]
+        main_of(definition, [*options, "--history", str(file)])
         lines = file.read_text(encoding="utf-8").splitlines()
-    said: Any = screen.getvalue().rpartition("VERDICT ")[2].strip().partition(": ")
+    verdict_parts: Any = screen.getvalue().rpartition("VERDICT ")[2].strip().partition(": ")
     history = read_history(lines)
     return Played(
-        script, Verdict(said[0], said[2]), own.guarantee, lines,
-        Counter(one.outcome for one in history.operations), Counter(one.op for one in harms(history)),
-        clients=len({one.process for one in history.operations}),
-        simulated_s=max((one.returned_ns or 0 for one in history.operations), default=0) / 1e9,
+        script, Verdict(verdict_parts[0], verdict_parts[2]), definition.guarantee, lines,
+        Counter(event.outcome for event in history.operations), Counter(event.op for event in harms(history)),
+        clients=len({event.process for event in history.operations}),
+        simulated_s=max((event.returned_ns or 0 for event in history.operations), default=0) / 1e9,
     )  # fmt: skip
 
 
 def play_here(script: Script) -> Played:
+    """Run a script in this process. An exception becomes an inconclusive result."""
     try:
         return world(script.world)(script)
     except Exception as error:  # noqa: BLE001 (it is reported)
@@ -65,6 +70,7 @@ def play_here(script: Script) -> Played:
 
 
 def broken_off(script: Script, why: str) -> Played:
+    """Return the inconclusive result of a run that could not finish, for the reason ``why``."""
     verdict = Verdict("in doubt", f"{script.world}, seed {script.seed}: the run broke off: {why}")
     return Played(script, verdict, "nothing", [])
 
@@ -72,13 +78,21 @@ def broken_off(script: Script, why: str) -> Played:
 def search(
     name: str, seeds: Iterable[int], timeline: Path, tell: Callable[[str], object], *, shrink: bool
 ) -> Verdict:
-    """Play them until one breaks a promise, and draw that one."""
+    """Run seeds one at a time until one violates a guarantee, and return the overall verdict.
+
+    Args:
+        name: The workload.
+        seeds: The seeds, in the order to run them.
+        timeline: The HTML file for the timeline of a violating run.
+        tell: Called with one line of progress after each seed.
+        shrink: Whether to shrink a violating run before drawing it.
+    """
     tally = report.Tally(name)
     for seed in seeds:
-        one = play_here(Script(name, seed))
-        tally.add(one, 0.0)
-        tell(f"seed {seed}: {one.outcome}, {counted(sum(one.endings.values()), 'operation')}")
-        if one.outcome == "violated":
+        played = play_here(Script(name, seed))
+        tally.add(played, 0.0)
+        tell(f"seed {seed}: {played.outcome}, {counted(sum(played.endings.values()), 'operation')}")
+        if played.outcome == "violated":
             break
     if tally.broken is not None:
         if shrink:
@@ -88,7 +102,16 @@ def search(
 
 
 def convict(name: str, seeds: int, timeline: str) -> int:
-    """What the tab's page for broken protocols shows."""
-    said = search(name, range(1, seeds + 1), Path(timeline), print, shrink=False)
-    print(f"\nVERDICT {said.outcome}: {said.sentence}")
-    return int(said.outcome != "held")
+    """Search for a violation and print the result, for the browser version's page of broken protocols.
+
+    Args:
+        name: The workload.
+        seeds: The most seeds to run, starting with seed 1.
+        timeline: The path of the HTML file for the timeline of a violating run.
+
+    Returns:
+        The exit status: 0 if the verdict is ``held``, and otherwise 1.
+    """
+    verdict = search(name, range(1, seeds + 1), Path(timeline), print, shrink=False)
+    print(f"\nVERDICT {verdict.outcome}: {verdict.sentence}")
+    return int(verdict.outcome != "held")

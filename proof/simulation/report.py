@@ -1,8 +1,8 @@
-"""What came of many runs, and what is left of one that broke something, made as small as it still breaks.
+"""This module summarizes simulation runs, and shrinks a run that violated a guarantee.
 
-Each try is a run of its own, and counts if it breaks the same promise (the way of delta debugging: Zeller &
-Hildebrandt, IEEE TSE 2002). Whatever is taken away changes the rest, so the smallest found is not the
-smallest there is.
+Shrinking repeats the run with fewer operations, faults or clients, in the manner of delta debugging
+(Zeller & Hildebrandt, IEEE TSE 2002). Each attempt is a separate run, and is accepted if it violates the
+same guarantee. Removing anything changes the rest of the run, so the result is not necessarily minimal.
 """
 
 import re
@@ -22,19 +22,32 @@ from proof.simulation.simulated_stage import Played, Script
 
 @dataclass
 class Tally:
-    """All runs of one world."""
+    """The totals of all runs of one workload.
+
+    Attributes:
+        world: The workload's name.
+        seeds: The number of finished runs.
+        seconds: The processor time of all runs.
+        simulated_s: The virtual time of all runs.
+        endings: The number of operations by outcome.
+        refusals: The number of refused operations by error name.
+        faults: The number of faults by kind.
+        broken: The first run with a violation. The caller replaces it after shrinking.
+        doubtful: The inconclusive runs.
+    """
 
     world: str
     seeds: int = 0
-    seconds: float = 0.0  # of processor time, of all processes that played it
+    seconds: float = 0.0
     simulated_s: float = 0.0
     endings: Counter[str] = field(default_factory=Counter)
     refusals: Counter[str] = field(default_factory=Counter)
     faults: Counter[str] = field(default_factory=Counter)
-    broken: Played | None = None  # the first that broke something, shrunk
-    doubtful: list[Played] = field(default_factory=list)  # those that came to no end
+    broken: Played | None = None
+    doubtful: list[Played] = field(default_factory=list)
 
     def add(self, played: Played, seconds: float) -> None:
+        """Add the result of a run that took ``seconds`` of processor time."""
         self.seeds += 1
         self.seconds += seconds
         self.simulated_s += played.simulated_s
@@ -48,6 +61,7 @@ class Tally:
 
     @property
     def operations(self) -> int:
+        """The number of operations in all runs."""
         return sum(self.endings.values())
 
 
@@ -55,33 +69,40 @@ _HEADINGS = ("ok", "refused", "unknown", "simulated")
 
 
 def lines(tallies: list[Tally]) -> Iterator[str]:
-    """The table: a line for each world, then why operations were refused, and the faults."""
+    """Yield the report: a table row for each workload, the reasons for refusals, and the fault counts."""
     yield f"{'world':10}{'seeds':>8}{'operations':>12}" + "{:>10}{:>10}{:>10}{:>12}".format(*_HEADINGS)
-    for one in tallies:
-        ended = "".join(f"{one.endings[word]:10,}" for word in ("ok", "refused", "unknown"))
-        yield f"{one.world:10}{one.seeds:8,}{one.operations:12,}{ended}{one.simulated_s / 3600:10.1f} h"
-    for one in tallies:
-        if one.refusals:
-            yield f"{one.world} refused: {_counts(one.refusals)}"
-    yield f"faults: {_counts(sum((one.faults for one in tallies), Counter[str]())) or 'none'}"
+    for tally in tallies:
+        counts = "".join(f"{tally.endings[word]:10,}" for word in ("ok", "refused", "unknown"))
+        yield (
+            f"{tally.world:10}{tally.seeds:8,}{tally.operations:12,}{counts}"
+            f"{tally.simulated_s / 3600:10.1f} h"
+        )
+    for tally in tallies:
+        if tally.refusals:
+            yield f"{tally.world} refused: {_counts(tally.refusals)}"
+    yield f"faults: {_counts(sum((tally.faults for tally in tallies), Counter[str]())) or 'none'}"
 
 
-def _counts(of: Counter[str]) -> str:
-    """An error's name in words, TooFewReplicas as "too few replicas"; of one without a name "other"."""
-    words = {kind: re.sub("(?<=[a-z])(?=[A-Z])", " ", kind).lower() for kind in of} | {"Refused": "other"}
-    return ", ".join(f"{of[kind]:,} {words[kind]}" for kind in sorted(of))
+def _counts(counts: Counter[str]) -> str:
+    """Format counts by name. TooFewReplicas becomes "too few replicas", and a plain Refused "other"."""
+    words = {kind: re.sub("(?<=[a-z])(?=[A-Z])", " ", kind).lower() for kind in counts} | {"Refused": "other"}
+    return ", ".join(f"{counts[kind]:,} {words[kind]}" for kind in sorted(counts))
 
 
 def as_json(tallies: list[Tally], said: Verdict) -> dict[str, Any]:
-    """The same for a program; ``judge`` and ``again``: of the first run that broke something."""
-    broken = next((one.broken for one in tallies if one.broken is not None), None)
+    """Return the report as JSON data, with ``said`` as its overall verdict.
+
+    The fields ``judge`` and ``again`` give the violated guarantee and the command that repeats the run,
+    for the first workload with a violation.
+    """
+    broken = next((tally.broken for tally in tallies if tally.broken is not None), None)
     worlds = {
-        one.world: {
-            "seeds": one.seeds, "operations": one.operations, "endings": dict(one.endings),
-            "refusals": dict(one.refusals), "faults": dict(one.faults),
-            "simulated_s": round(one.simulated_s, 3),
+        tally.world: {
+            "seeds": tally.seeds, "operations": tally.operations, "endings": dict(tally.endings),
+            "refusals": dict(tally.refusals), "faults": dict(tally.faults),
+            "simulated_s": round(tally.simulated_s, 3),
         }
-        for one in tallies
+        for tally in tallies
     }  # fmt: skip
     return {
         "verdict": said.outcome, "sentence": said.sentence, "judge": broken.judge if broken else None,
@@ -90,17 +111,17 @@ def as_json(tallies: list[Tally], said: Verdict) -> dict[str, Any]:
 
 
 def verdict(tallies: list[Tally]) -> Verdict:
-    """Of all worlds; a violation first, then what came to no end."""
-    for one in tallies:
-        if one.broken is not None:
-            seed = f"{one.world}, seed {one.broken.script.seed}"
-            return Verdict("violated", f"{one.broken.judge}: {one.broken.verdict.sentence} ({seed})")
-    doubtful = [played for one in tallies for played in one.doubtful]
+    """Return the verdict for all workloads. A violation takes precedence over an inconclusive run."""
+    for tally in tallies:
+        if tally.broken is not None:
+            seed = f"{tally.world}, seed {tally.broken.script.seed}"
+            return Verdict("violated", f"{tally.broken.judge}: {tally.broken.verdict.sentence} ({seed})")
+    doubtful = [played for tally in tallies for played in tally.doubtful]
     if doubtful:
         return Verdict("in doubt", f"{len(doubtful)} runs, the first: {doubtful[0].verdict.sentence}")
-    seeds, operations = sum(one.seeds for one in tallies), sum(one.operations for one in tallies)
-    hours = sum(one.simulated_s for one in tallies) / 3600
-    faults = sum(sum(one.faults.values()) for one in tallies)
+    seeds, operations = sum(tally.seeds for tally in tallies), sum(tally.operations for tally in tallies)
+    hours = sum(tally.simulated_s for tally in tallies) / 3600
+    faults = sum(sum(tally.faults.values()) for tally in tallies)
     if not seeds:
         return Verdict("in doubt", "no seed finished in the time allowed: raise --seconds, or use --seeds")
     if not operations:
@@ -110,17 +131,17 @@ def verdict(tallies: list[Tally]) -> Verdict:
 
 
 def command(script: Script) -> str:
-    """What repeats a run, byte for byte."""
-    given = f"--world {script.world} --seed {script.seed}"
+    """Return the shell command that repeats a run exactly."""
+    options = f"--world {script.world} --seed {script.seed}"
     for name, value in (("clients", script.clients), ("operations", script.operations)):
-        given += "" if value is None else f" --{name} {value}"
+        options += "" if value is None else f" --{name} {value}"
     if script.faults is not None:
-        given += f" --faults {','.join(map(str, script.faults)) or 'none'}"
-    return place.command("simulate", given)
+        options += f" --faults {','.join(map(str, script.faults)) or 'none'}"
+    return place.command("simulate", options)
 
 
 def keep(played: Played, folder: Path) -> Path:
-    """Its history, as any checker can read it; returns the file."""
+    """Write a run's history to ``folder`` as JSON lines that any checker can read, and return the path."""
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / f"{played.script.world}-{played.script.seed}.jsonl"
     path.write_text("".join(f"{line}\n" for line in played.history), encoding="utf-8")
@@ -128,7 +149,7 @@ def keep(played: Played, folder: Path) -> Path:
 
 
 def draw(played: Played, path: Path) -> None:
-    """Its timeline, a page for a browser."""
+    """Write a run's timeline to ``path`` as an HTML page."""
     title = f"{played.script.world}, seed {played.script.seed}"
     try:
         chapter = Chapter(played.script.world, read_history(played.history), played.verdict, played.judge)
@@ -138,12 +159,18 @@ def draw(played: Played, path: Path) -> None:
     path.write_text(text, encoding="utf-8")
 
 
-# What it may take, in seconds: for most it is enough, and a person waits.
+# The time limit for shrinking, in seconds. It is enough for most runs, and short because a user is waiting.
 _SHRINKING_S = 45.0
 
 
 def shrunk(found: Played, play: Callable[[Script], Played], now_s: Callable[[], float]) -> Played:
-    """The smallest run found within so many seconds by that clock."""
+    """Return the smallest run found within the time limit that violates the same guarantee.
+
+    Args:
+        found: The violating run to start from.
+        play: Runs a script.
+        now_s: The clock that measures the time limit, in seconds.
+    """
     until_s = now_s() + _SHRINKING_S
     while True:
         for script in _smaller(found):
@@ -158,7 +185,7 @@ def shrunk(found: Played, play: Callable[[Script], Played], now_s: Callable[[], 
 
 
 def _smaller(found: Played) -> Iterator[Script]:
-    """Scripts with less in them, those with much less first."""
+    """Yield scripts with fewer operations, faults or clients. For each, the largest reduction comes first."""
     script, done = found.script, sum(found.endings.values())
     for operations in _fewer(min(done, script.operations or done)):
         yield replace(script, operations=operations)
@@ -179,7 +206,7 @@ def _fewer(count: int) -> Iterator[int]:
 
 
 def _parts(faults: Sequence[int]) -> Iterator[list[int]]:
-    """Without a half, a quarter, ... one; each part in turn."""
+    """Yield ``faults`` without each half in turn, then without each quarter, down to single faults."""
     size = len(faults)
     while size > 1:
         size = (size + 1) // 2

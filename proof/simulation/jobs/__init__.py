@@ -1,1 +1,1 @@
-"""Jobs of the simulated workers, beside the built-in ones."""
+"""This package has the jobs that simulated workers offer in addition to the built-in jobs."""

@@ -1,1 +1,4 @@
-"""The worlds: each plays one protocol under a load and a nemesis, and asks the demos' own judge."""
+"""This package has the simulated workloads ("worlds").
+
+Each workload runs a protocol with clients and a nemesis, and checks the result with the demos' own checkers.
+"""

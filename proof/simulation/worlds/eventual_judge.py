@@ -1,6 +1,7 @@
-"""What became of a configuration, judged by the store's own log: pure values and functions.
+"""This module checks the eventual-consistency workload against ZooKeeper's own transaction log.
 
-The log has every value in its order, so that nothing that happens in between is hidden by a later write.
+The log has every value of the configuration in order, so a later write cannot hide a wrong one. The checks
+are pure functions of the recorded values.
 """
 
 import json
@@ -15,14 +16,21 @@ from app.zookeeper import paths
 from lab.simulated import tree
 from lab.simulated.replicated_log import LogEntry
 
-Change = tuple[str, int]  # a key, and a value that was never published before
+Change = tuple[str, int]  # a key, and a value that has never been published before
 
 _LARGEST_CHUNK = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
 class ConfigWrite:
-    """One write of the configuration. ``era``: how often the store had lost its history before."""
+    """One write of the configuration znode.
+
+    Attributes:
+        era: How many times ZooKeeper had lost its history before this write.
+        zxid: The write's transaction id.
+        before: The znode's previous data, or None if the znode did not exist.
+        data: The data written.
+    """
 
     era: int
     zxid: int
@@ -31,7 +39,10 @@ class ConfigWrite:
 
     @property
     def change(self) -> Change | None:
-        """The one key that it changes, and nothing else, not 1 to 1.0 either; None if it doesn't do that."""
+        """The changed key and its new value, or None unless the write sets exactly one key and removes none.
+
+        Turning 1 into 1.0 counts as a change.
+        """
         base, new = _object(self.before), _object(self.data) or {}
         base = INITIAL if base is None else base
         changed = [(key, value) for key, value in new.items() if repr(base.get(key, ...)) != repr(value)]
@@ -40,7 +51,13 @@ class ConfigWrite:
 
 @dataclass
 class ConfigLog:
-    """Listens to the ensemble."""
+    """A record of every write of the configuration, kept by listening to the ensemble.
+
+    Attributes:
+        stored: The writes, in order.
+        era: How many times ZooKeeper has lost its history.
+        gone: The change and the zxid of each write that was lost with the history.
+    """
 
     stored: list[ConfigWrite] = field(default_factory=list)
     era: int = 0
@@ -48,22 +65,28 @@ class ConfigLog:
     _now: bytes | None = None
 
     def heard(self, entry: LogEntry) -> None:
+        """Record the writes of the configuration in one entry of the transaction log."""
         for change in entry.changes:
             if change.path == paths.CONFIG and change.kind in ("created", "changed") and change.node:
                 self.stored.append(ConfigWrite(self.era, entry.zxid, self._now, change.node.data))
                 self._now = change.node.data
 
     def lost(self, nodes: tree.Nodes, kept: int) -> None:
-        """The store goes on with these znodes, of zxids up to ``kept``."""
+        """Record that ZooKeeper lost its history after the zxid ``kept``, and continues with ``nodes``."""
         self.era += 1
-        self.gone = {(one.change, one.zxid) for one in self.stored if one.zxid > kept}
+        self.gone = {(write.change, write.zxid) for write in self.stored if write.zxid > kept}
         found = nodes.get(paths.CONFIG)
         self._now = found.data if found else None
 
 
 @dataclass
 class Asked:
-    """What was asked of the store, and how it ended: the zxid, "refused", or "unknown"."""
+    """The writes that clients have requested.
+
+    Attributes:
+        changes: The outcome of each requested change: its zxid, "refused" or "unknown".
+        rogue: The invalid values that the misbehaving client has written.
+    """
 
     changes: dict[Change, int | str] = field(default_factory=dict)
     rogue: set[bytes] = field(default_factory=set)
@@ -71,7 +94,13 @@ class Asked:
 
 @dataclass
 class Seen:
-    """What one life of a copy held, in its order. ``era``: of the store, when it began."""
+    """The values that one incarnation of a replica has held.
+
+    Attributes:
+        resets: How many resets of ZooKeeper the replica had reported.
+        era: How many times ZooKeeper had really lost its history when this record began.
+        copies: The values, in order.
+    """
 
     resets: int
     era: int
@@ -79,25 +108,36 @@ class Seen:
 
 
 def valid(data: bytes) -> dict[str, Any] | None:
-    """The configuration in it, by the chapter's rule and not by the code under test."""
+    """Return the configuration in ``data``, or None if it is invalid.
+
+    The documented rule is implemented again here, so that the check does not rely on the code under test.
+    """
     value = _object(data)
     size = value.get("chunk_size") if value else None
     return value if type(size) is int and 1 <= size <= _LARGEST_CHUNK else None
 
 
 def without_the_lost(history: History, log: ConfigLog) -> History:
-    """What was acknowledged, and went with the store, is nobody's fault."""
+    """Return ``history`` with the writes that were lost with ZooKeeper's history marked as "unknown".
+
+    The protocol is not to blame for losing those writes, although they were acknowledged.
+    """
     operations = [
-        replace(one, outcome="unknown")
-        if one.version and ((one.key, one.value), one.version[0]) in log.gone and one.op == "write"
-        else one
-        for one in history.operations
+        replace(operation, outcome="unknown")
+        if operation.version
+        and ((operation.key, operation.value), operation.version[0]) in log.gone
+        and operation.op == "write"
+        else operation
+        for operation in history.operations
     ]
     return History(tuple(operations), history.faults)
 
 
 def updates(log: ConfigLog, asked: Asked) -> Iterator[Verdict]:
-    """Each value is the one before it and one change that somebody asked for; each change happens once."""
+    """Yield a violation for each write that is not the previous value plus one requested change.
+
+    A change must also be written at most once, never after it was refused, and at the acknowledged zxid.
+    """
     published: dict[Change, ConfigWrite] = {}
     for stored in log.stored:
         change = stored.change
@@ -115,18 +155,21 @@ def updates(log: ConfigLog, asked: Asked) -> Iterator[Verdict]:
         if asked.changes[change] == "refused":
             yield violated(f"{change} was refused, and zxid {stored.zxid} publishes it")
     happened = {(stored.change, stored.zxid) for stored in log.stored}
-    for change, ending in asked.changes.items():
-        if isinstance(ending, int) and (change, ending) not in happened:
-            yield violated(f"{change} was acknowledged with zxid {ending}, which is no write of it")
+    for change, outcome in asked.changes.items():
+        if isinstance(outcome, int) and (change, outcome) not in happened:
+            yield violated(f"{change} was acknowledged with zxid {outcome}, which is no write of it")
 
 
 def copies(log: ConfigLog, seen: Mapping[str, Seen]) -> Iterator[Verdict]:
-    """What a copy holds is a valid value of the store, with its zxid; it tells of no loss that wasn't."""
+    """Yield a violation for each value that a replica held but ZooKeeper never stored under that zxid.
+
+    It is also a violation to hold an invalid value, or to report a reset that did not happen.
+    """
     known = {(stored.zxid, _canonical(valid(stored.data))) for stored in log.stored}
-    for life, one in seen.items():
-        if one.resets > one.era:
+    for life, record in seen.items():
+        if record.resets > record.era:
             yield violated(f"{life} reports that the store was reset, and it was not")
-        for copy in one.copies:
+        for copy in record.copies:
             if copy.value is None or (copy.mzxid, _canonical(copy.value)) not in known:
                 served = f"{life} serves {_canonical(copy.value)} with zxid {copy.mzxid}"
                 yield violated(f"{served}: no such value was stored, or it is invalid")

@@ -1,9 +1,11 @@
-"""Five copies of one configuration: do all come to hold the last value, and is no update lost?
+"""The ``eventual`` workload checks that five replicas of a configuration converge and lose no update.
 
-Two to four publishers with keys of their own and shared ones. Sessions expire, copies and publishers crash
-and begin anew. In some seeds a rogue writes invalid values; in some the store loses its history, or all that
-it had. The copies' safety net looks every second, as in the demo, every half minute, as in the worker, or
-practically never.
+Two to four publishers write their own keys and shared keys. Sessions expire, and replicas and publishers
+crash and restart. In some seeds a misbehaving client (the "rogue") writes invalid values. In some seeds
+ZooKeeper loses its recent history, or all of its data.
+
+Besides watching the znode, each replica refreshes its value periodically. Depending on the seed, it does
+so every second as in the demo, every 30 seconds as in the worker, or practically never.
 """
 
 import itertools
@@ -38,40 +40,56 @@ from proof.simulation.simulated_stage import Nemesis, Played, Script, SimulatedS
 from proof.simulation.worlds import eventual_judge
 from proof.simulation.worlds.eventual_judge import Asked, ConfigLog, Seen
 
-# As the worker: how often it looks whether the connection has been away for too long.
+# How often a pod checks whether it has been disconnected for too long, as the worker does.
 _TICK_S = 1.0
 
 
 class SimulatedPod:
-    """Does with its session what the worker does: after a long suspension it ends it all and begins anew."""
+    """A pod that manages its ZooKeeper session as the worker does.
+
+    After a long disconnection, the pod stops its roles and starts again with a new session.
+
+    Args:
+        stage: The run's harness.
+        roles: Creates the roles of one incarnation, given its client.
+
+    Attributes:
+        line: The pod's link to the servers.
+        lives: The number of incarnations so far.
+        client: The current incarnation's client, or None.
+        roles: The current incarnation's roles.
+    """
 
     def __init__(self, stage: SimulatedStage, roles: Callable[[Any], Sequence[Role]]) -> None:
         self.line: SimulatedLink = stage.line()
         self._stage, self._make_roles = stage, roles
         self.lives = 0
-        self.client: Any = None  # of this life, as its roles
+        self.client: Any = None
         self.roles: Sequence[Role] = ()
         self._thread: Any = None
 
     @property
     def lives_on(self) -> bool:
-        """Whether it is there, and connected."""
+        """Whether the pod is running and connected."""
         return bool(self.roles and self.client is not None and self.client.connected)
 
     @property
     def session(self) -> int | None:
+        """The id of the pod's current session, or None."""
         return zk.session_id(self.client) if self.client is not None else None
 
     def start(self) -> None:
+        """Start the pod in a green thread."""
         self._thread = eventlet.spawn(self._run)
 
     def crash(self) -> None:
-        """Its memory is gone, in the middle of whatever it did; its connections break."""
+        """Kill the pod in the middle of its work. It loses its memory and its connections."""
         self._thread.kill()
         self.line.down()
         self._end()
 
     def restart(self) -> None:
+        """Restore the link of a crashed pod, and start the pod again."""
         self.line.heal()
         self.start()
 
@@ -96,7 +114,7 @@ class SimulatedPod:
             eventlet.sleep(_TICK_S)
 
     def _end(self) -> None:
-        """The session ends in an orderly way, if its servers can be told; else they find out."""
+        """Stop the roles and close the session. If no server is reachable, the session expires later."""
         for role in self.roles:
             role.stop()
         self.roles = ()
@@ -106,17 +124,17 @@ class SimulatedPod:
 
 
 OPERATIONS = 60
-# A publisher's longest operation, and its rest, in seconds.
+# The choices for a publisher's timeout, and for its pause between operations, in seconds.
 _PATIENCE_S = (0.3, 2.0, 5.0, 5.0)
 _THINK_S = ((0.0, 0.02), (0.01, 0.08), (0.05, 0.5), (0.2, 2.0))
-# The safety net's seconds: as in the demo, as in the worker, and never while a run lasts.
+# The refresh intervals: as in the demo, as in the worker, and longer than a run.
 _REFRESH_S = (1.0, 30.0, 3600.0)
-# In how many runs there is a rogue, the store loses its history, and that means all of it.
+# The probabilities of a rogue, of a loss of ZooKeeper's history, and that such a loss is total.
 _ROGUE, _LOSS, _ALL = 0.3, 0.3, 0.3
 _NEW_EPOCH, _LATE = 0.6, 0.4
 _REPLY_LOST = 0.15
 _ROGUES_ORDER, _LOSS_ORDER = 30_000, 20_000
-# For how long a publisher tries in the end, in seconds.
+# How long a publisher retries its final writes, in seconds.
 _INSISTS_S = 60.0
 
 _INVALID = (
@@ -126,7 +144,25 @@ _INVALID = (
 
 
 class Cast:
-    """Who takes part, as the seed says; and what is known of it."""
+    """The parameters that the seed has chosen for a run, and the records that the checkers need.
+
+    Attributes:
+        stage: The run's harness.
+        keys: The keys of each publisher.
+        operations: The number of writes, shared among the publishers.
+        patience_s: The timeout of a write.
+        think_s: The shortest and the longest pause between a publisher's writes.
+        refresh_s: The interval of a replica's periodic refresh.
+        rogue: Whether a client writes invalid values.
+        loss: Whether ZooKeeper loses its history.
+        late: Whether that loss happens only after the publishers have finished.
+        log: The writes that ZooKeeper has applied.
+        asked: The writes that clients have requested.
+        seen: The values that each incarnation of a replica has held.
+        emptied: The names of the replicas that had a value and then had none.
+        values: The source of unique values to publish.
+        published: The event that is sent when the publishers have finished.
+    """
 
     def __init__(self, stage: SimulatedStage) -> None:
         choose, script = stage.chance("cast"), stage.script
@@ -134,33 +170,34 @@ class Cast:
         count, own = choose.randint(2, 4), choose.randint(1, 2)
         keys = [[*(f"key_{i}_{k}" for k in range(own)), *shared] for i in range(1, count + 1)]
         self.stage = stage
-        self.keys = keys[: stage.at_most(count, script.clients)]  # of each publisher
+        self.keys = keys[: stage.at_most(count, script.clients)]
         self.operations = stage.at_most(OPERATIONS, script.operations)
         self.patience_s = choose.choice(_PATIENCE_S)
         self.think_s = choose.choice(_THINK_S)
         self.refresh_s = choose.choice(_REFRESH_S)
         self.rogue = choose.random() < _ROGUE and script.happens(_ROGUES_ORDER)
         self.loss = choose.random() < _LOSS and script.happens(_LOSS_ORDER)
-        self.late = choose.random() < _LATE  # the loss comes when nobody publishes any more
+        self.late = choose.random() < _LATE
         self.log, self.asked, self.seen = ConfigLog(), Asked(), dict[str, Seen]()
-        self.emptied: list[str] = []  # the copies that had a value, and then none
+        self.emptied: list[str] = []
         self.values = itertools.count(2001)
         self.published: Any = event.Event()
 
     @property
     def disturbed(self) -> bool:
-        """An update may be gone, and rightly: a rogue's doing, or the store's loss."""
+        """Whether the rogue or a loss of history may have legitimately erased an update."""
         return self.rogue or (self.loss and not self.late)
 
 
 class ServedCopy(ConfigReplica):
-    """Tells of the moment when a pod has nothing to serve any more."""
+    """A configuration replica that calls ``emptied`` when it loses its value and has nothing to serve."""
 
     _copy = Copy()
     emptied: Notify = lambda: None
 
     @property
     def copy(self) -> Copy:
+        """The replica's current value and its zxid."""
         return self._copy
 
     @copy.setter
@@ -171,7 +208,7 @@ class ServedCopy(ConfigReplica):
 
 
 class CopyPod:
-    """A pod with a copy of the configuration; what it applies is recorded."""
+    """A pod with a replica of the configuration. It records every value that the replica applies."""
 
     def __init__(self, cast: Cast, name: str) -> None:
         self._cast, self.name = cast, name
@@ -180,10 +217,11 @@ class CopyPod:
 
     @property
     def replica(self) -> ServedCopy | None:
+        """The current incarnation's replica, or None while the pod is down."""
         return next((role for role in self.pod.roles if isinstance(role, ServedCopy)), None)
 
     def _roles(self, client: Any) -> Sequence[ServedCopy]:
-        publish_first(client, zk.Deadline(zk.CONNECT_DEADLINE_S))  # as the worker
+        publish_first(client, zk.Deadline(zk.CONNECT_DEADLINE_S))  # as the worker does
         self._shown = {}
         replica = ServedCopy(
             client, self.name,
@@ -197,7 +235,7 @@ class CopyPod:
         self._observe(replica, copy, {k: v for k, v in self._shown.items() if shown.get(k) != v})
 
     def _observe(self, replica: ConfigReplica, copy: Copy, values: dict[str, Any]) -> None:
-        # A next life has forgotten what the last one had read; a reset is reported.
+        # Use a new name after a restart, which forgets earlier reads, and after a reported reset.
         life = f"{self.name}.{self.pod.lives}.{replica.resets}"
         seen = self._cast.seen.setdefault(life, Seen(replica.resets, self._cast.log.era))
         seen.copies.append(copy)
@@ -205,14 +243,20 @@ class CopyPod:
             self._cast.stage.recorder.observe(life, key, value, (copy.mzxid, ""))
 
     def look(self, keys: Sequence[str]) -> None:
-        """Record what it holds, also if that is nothing."""
+        """Record the replica's current value for each of ``keys``, or None where it has no value."""
         if replica := self.replica:
             held = replica.copy.value or {}
             self._observe(replica, replica.copy, {key: held.get(key) for key in keys})
 
 
 class PublisherPod:
-    """A pod that publishes; after a crash it goes on with what is left to do."""
+    """A pod that publishes changes. After a crash it continues with its remaining operations.
+
+    Attributes:
+        name: The publisher's name in the history.
+        done: The event that is sent after its last operation.
+        pod: The pod, in which this object is the only role.
+    """
 
     def __init__(self, cast: Cast, name: str, keys: list[str]) -> None:
         self._cast, self.name, self._keys = cast, name, keys
@@ -226,13 +270,15 @@ class PublisherPod:
         return [self]
 
     def start(self) -> None:
+        """Start publishing with the current incarnation's client."""
         self._thread = eventlet.spawn(self._act, self._client)
 
     def stop(self) -> None:
+        """Stop publishing at once, even in the middle of a write."""
         self._thread.kill()
 
     def insist(self) -> None:
-        """Publish each of its keys once more, until that is acknowledged."""
+        """Publish its keys and chunk_size once more, retrying until acknowledged or out of time."""
         deadline = zk.Deadline(_INSISTS_S)
         keys = sorted({*self._keys, "chunk_size"})
         while keys and not deadline.passed:
@@ -266,26 +312,29 @@ class PublisherPod:
             recorded_write(self._cast.stage.recorder, self.name, key, value, published)
         except (Refused, Malformed) as error:
             changes[key, value] = "refused"
-            if but := self._could_have(client, error, began_s, len(self._cast.log.stored) - before):
-                self._cast.stage.needless(error, began_s, but)
+            if evidence := self._could_have(client, error, began_s, len(self._cast.log.stored) - before):
+                self._cast.stage.needless(error, began_s, evidence)
             if isinstance(error, Malformed) and key != "chunk_size":
-                self._publish(client, "chunk_size")  # that repairs what a rogue has left
+                self._publish(client, "chunk_size")  # this repairs the rogue's invalid value
             raise
 
     def _could_have(self, client: Any, refusal: LessonError, began_s: float, others: int) -> str | None:
-        """Why it need not have been refused; ``others``: the writes that it may have lost a race to."""
+        """Return the evidence that a refused write could have succeeded, or None if there is none.
+
+        ``others`` is the number of concurrent writes, to each of which this write may have lost a race.
+        """
         cast = self._cast
         if isinstance(refusal, Malformed):
             return None if cast.asked.rogue else "the store held nothing invalid"
         if not cast.stage.has_passed(cast.patience_s, began_s):
             return f"only a part of its {cast.patience_s:g} s passed"
-        # A try is a read and a write. One more is lost where its server lagged.
+        # Each attempt is a read and a write. One more attempt is lost if the server lagged.
         in_time = 2 * (others + 2) * cast.stage.exchange_s < cast.patience_s
         return "it was answered all the time" if in_time and cast.stage.is_quick(client, began_s) else None
 
 
 def lose_replies(cast: Cast, publishers: Sequence[PublisherPod]) -> None:
-    """A publisher's connection breaks when its write has just happened: it asks elsewhere."""
+    """Sometimes break a publisher's connection just after its write, so it must retry at another server."""
     choose = cast.stage.chance("replies")
 
     def heard(entry: LogEntry) -> None:
@@ -298,12 +347,12 @@ def lose_replies(cast: Cast, publishers: Sequence[PublisherPod]) -> None:
 
 
 def rogue(cast: Cast) -> None:
-    """Overwrites the configuration with what is none."""
+    """Overwrite the configuration with invalid data, one to four times."""
     choose = cast.stage.chance("rogue")
     for _ in range(choose.randint(1, 4)):
         eventlet.sleep(choose.uniform(0.05, 8.0))
         data = choose.choice(_INVALID)
-        cast.asked.rogue |= {b"", data}  # where there is no znode, it begins as an empty one
+        cast.asked.rogue |= {b"", data}  # a missing znode is first created empty
         cast.stage.harmed("invalid", data.decode(errors="replace"))
         client = cast.stage.connect(cast.stage.line())
         with suppress(*zk.NO_REPLY):
@@ -312,10 +361,10 @@ def rogue(cast: Cast) -> None:
 
 
 def lose_history(cast: Cast) -> None:
-    """The store goes back to what it had a while ago, or to nothing.
+    """Roll ZooKeeper back to an earlier snapshot, or to an empty tree.
 
-    Where its epoch goes on, clients come back at once and find older znodes; where that is lost, too, servers
-    send them away, for they have seen more.
+    If the zxids continue to grow, clients reconnect at once and find older znodes. If the zxids are rolled
+    back too, the servers reject the clients, which have seen later zxids.
     """
     choose, ensemble = cast.stage.chance("loss"), cast.stage.ensemble
     eventlet.sleep(choose.uniform(0.1, 5.0))
@@ -336,27 +385,29 @@ def lose_history(cast: Cast) -> None:
 COPIES = 5
 _REST_S = ((0.02, 0.3), (0.1, 1.0), (0.5, 4.0))
 _LASTING_S = (0.003, 12.0)
-# Seconds for all to have a session again after healing: a worker's patience with a suspended one, and more;
-# and then until all have converged, which is before the worker's safety net looks.
+# Seconds for every pod to have a session again after healing, which is longer than a worker waits for a
+# suspended session. Then seconds for the replicas to converge, which is shorter than the worker's refresh
+# interval.
 _RETURN_S, _SETTLE_S = 120.0, 15.0
-# For so long the nemesis goes on when nothing is published any more, in seconds: no news mends what it broke.
+# How long faults continue after the last write, in seconds. No new write can then hide their damage.
 _WITHOUT_NEWS_S = (0.0, 5.0, 20.0)
-# What is under way arrives within this, in seconds.
+# Every message in flight arrives within this many seconds.
 _ARRIVES_S = 2.0
 _LOOK_S = 0.1
 
 
 def play(script: Script) -> Played:
+    """Run the workload with the parameters in ``script``, and return the checked result."""
     stage = SimulatedStage(script)
     cast = Cast(stage)
     _begin(cast)
     copies = [CopyPod(cast, f"copy-{number}") for number in range(1, COPIES + 1)]
     publishers = [PublisherPod(cast, f"publisher-{i}", keys) for i, keys in enumerate(cast.keys, 1)]
-    everybody: list[CopyPod | PublisherPod] = [*copies, *publishers]
-    for one in everybody:
-        one.pod.start()
+    participants: list[CopyPod | PublisherPod] = [*copies, *publishers]
+    for participant in participants:
+        participant.pod.start()
     lose_replies(cast, publishers)
-    nemeses = _nemeses(cast, everybody)
+    nemeses = _nemeses(cast, participants)
     stage.struck += [_ROGUES_ORDER] * cast.rogue + [_LOSS_ORDER] * cast.loss
     extras = [eventlet.spawn(act, cast) for act in [rogue] * cast.rogue + [lose_history] * cast.loss]
     for publisher in publishers:
@@ -367,9 +418,9 @@ def play(script: Script) -> Played:
     eventlet.sleep(stage.chance("end").choice(_WITHOUT_NEWS_S))
     for nemesis in nemeses:
         nemesis.stop()
-    untrue = _settle(cast, copies, publishers)
-    stage.recorder.refusals = Counter(NoAnswerInTime=stage.recorder.refusals.total())  # its one reason
-    return stage.played(_judged(cast, stage.recorder.history(), untrue), len(publishers))
+    problems = _settle(cast, copies, publishers)
+    stage.recorder.refusals = Counter(NoAnswerInTime=stage.recorder.refusals.total())  # the only reason
+    return stage.played(_judged(cast, stage.recorder.history(), problems), len(publishers))
 
 
 def _begin(cast: Cast) -> None:
@@ -406,9 +457,9 @@ def _nemeses(cast: Cast, victims: Sequence[CopyPod | PublisherPod]) -> list[Neme
 
 
 def _settle(cast: Cast, copies: list[CopyPod], publishers: list[PublisherPod]) -> list[str]:
-    """Wait until all is quiet, then look at each copy; returns what is not as it should be, in words."""
+    """Wait for the replicas to converge, record their values, and return the remaining problems as text."""
     pods = [copy.pod for copy in copies] + [publisher.pod for publisher in publishers]
-    eventlet.sleep(_ARRIVES_S)  # who has lost its connection knows it
+    eventlet.sleep(_ARRIVES_S)  # by now every pod has noticed a lost connection
     until(lambda: all(pod.lives_on for pod in pods), _RETURN_S, _LOOK_S)
     if cast.disturbed:
         for thread in [eventlet.spawn(publisher.insist) for publisher in publishers]:
@@ -421,7 +472,7 @@ def _settle(cast: Cast, copies: list[CopyPod], publishers: list[PublisherPod]) -
 
 
 def _untrue(cast: Cast, copies: list[CopyPod]) -> Iterator[str]:
-    """Copies that don't hold what the store holds, and announcements that say something else than these."""
+    """Describe each replica that differs from ZooKeeper's value, or whose announcement is wrong."""
     nodes = cast.stage.ensemble.nodes
     stored = nodes.get(paths.CONFIG)
     if stored is None:
@@ -431,19 +482,20 @@ def _untrue(cast: Cast, copies: list[CopyPod]) -> Iterator[str]:
         held = copy.replica.copy if copy.replica else Copy()
         if (held.mzxid, held.value) != (stored.mzxid, eventual_judge.valid(stored.data)):
             yield f"{copy.name} holds zxid {held.mzxid}, the store {stored.mzxid}"
-        told = nodes.get(paths.node(copy.name))
-        if told is None or told.owner != copy.pod.session:
+        announcement = nodes.get(paths.node(copy.name))
+        if announcement is None or announcement.owner != copy.pod.session:
             yield f"{copy.name} is not announced by its session"
-        elif json.loads(told.data) != {"config_version": held.mzxid}:
-            yield f"{copy.name} is announced with {told.data.decode()}, and holds zxid {held.mzxid}"
+        elif json.loads(announcement.data) != {"config_version": held.mzxid}:
+            yield f"{copy.name} is announced with {announcement.data.decode()}, and holds zxid {held.mzxid}"
 
 
-def _judged(cast: Cast, history: History, untrue: list[str]) -> Iterator[tuple[str, Verdict]]:
-    """Each judge, and its verdict."""
-    yield from (("the store's log", found) for found in eventual_judge.updates(cast.log, cast.asked))
-    yield from (("what copies serve", found) for found in eventual_judge.copies(cast.log, cast.seen))
-    yield from (("what copies serve", violated(f"{one} had a value, and lost it")) for one in cast.emptied)
-    # The last two of chaos: no copy goes back; all converge, and no change is lost.
+def _judged(cast: Cast, history: History, problems: list[str]) -> Iterator[tuple[str, Verdict]]:
+    """Yield the name and the verdict of each check."""
+    yield from (("the store's log", verdict) for verdict in eventual_judge.updates(cast.log, cast.asked))
+    yield from (("what copies serve", verdict) for verdict in eventual_judge.copies(cast.log, cast.seen))
+    yield from (("what copies serve", violated(f"{name} had a value, and lost it")) for name in cast.emptied)
+    # The last two checks of the chaos audit: no replica goes back to an older value, and all replicas
+    # converge without losing a change.
     kept = eventual_judge.without_the_lost(history, cast.log)
     yield from list(of_histories(History(), History(), kept))[-2:]
-    yield from (("in the end", violated(sentence)) for sentence in untrue)
+    yield from (("in the end", violated(sentence)) for sentence in problems)

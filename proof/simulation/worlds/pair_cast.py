@@ -1,4 +1,7 @@
-"""Three members of a primary-backup pair: each a process on a machine, with a line and a disk of its own."""
+"""This module has the participants of the primary-backup workload: three members and their users.
+
+Each member is a simulated process on a machine, with its own network link and its own disk.
+"""
 
 import math
 import time
@@ -28,12 +31,26 @@ from proof.simulation.simulated_stage import SimulatedStage
 
 MEMBERS = 3
 FOLDER = Path("/data/copies")
-# What a process sent before it died arrives this much later, in seconds, if it does.
+# A message that a process sent before it died arrives after this many seconds, if it arrives.
 _LATE_S = (0.001, 5.0)
 
 
 class Life(OnALine):
-    """One life of a member: from its start to its end, by which its memory is gone."""
+    """One incarnation of a member, from the start of its process until it dies and loses its memory.
+
+    Args:
+        stage: The run's harness.
+        name: The member's name.
+        disk: The member's disk, which outlives the process.
+        ack_timeout_s: How long the member waits for the backup's ACK when it is the primary.
+        on_step: Called at each step of the protocol, so that faults can be injected there.
+
+    Attributes:
+        process: The simulated process.
+        line: Its link to the servers.
+        member: The code under test, or None until the process has a session.
+        client: Its ZooKeeper client.
+    """
 
     def __init__(
         self,
@@ -45,7 +62,7 @@ class Life(OnALine):
     ) -> None:
         self.process = SimulatedProcess()
         self.line = stage.line(self.process)
-        self.member: Member | None = None  # until it has a session
+        self.member: Member | None = None
         self.client = Client(stage.ensemble, self.line, timeout=stage.session_s)
         self.disk, self._files = disk, ProcessFiles(disk)
         self._late_s = log_uniform(_LATE_S, disk.choose)
@@ -54,24 +71,28 @@ class Life(OnALine):
     def _run(self, name: str, ack_timeout_s: float, on_step: Callable[..., None]) -> None:
         self.client.start_async().wait()
         disk = None
-        while disk is None:  # a process that its failing disk ends at once is started again
+        while disk is None:  # a disk error at start-up would end the process, which would then be restarted
             with suppress(OSError):
                 disk = Disk(FOLDER, files=self._files)
-        machine = "alone" if name == "node-2" else "shared"  # the others are as near as two processes can be
+        machine = "alone" if name == "node-2" else "shared"  # node-1 and node-3 share a machine
         self.member = Member(
             self.client, name, disk, machine=machine, ack_timeout_s=ack_timeout_s, on_step=on_step
         )
         self.member.start()
 
     def end(self) -> None:
-        """As by SIGKILL: it does nothing more; what it has sent may yet arrive."""
+        """Kill the process as SIGKILL does. Messages that it has already sent may still arrive."""
         self.process.kill()
         self._files.end()
         self.line.down()
         after(self._late_s, self.line.heal)
 
     def ask(self, patience_s: float, call: Callable[..., Any], *args: Any) -> Any:
-        """What ``call`` answers, here. Raises as it does; InDoubt if no answer comes in time."""
+        """Run ``call(*args)`` in this process, and return its result or raise its error.
+
+        Raises:
+            InDoubt: There was no response within ``patience_s`` seconds.
+        """
         answered: Any = event.Event()
         self.process.run(_serve, answered, call, args)
         with eventlet.Timeout(patience_s, False):
@@ -86,14 +107,22 @@ def _serve(answered: Any, call: Callable[..., Any], args: tuple[Any, ...]) -> No
     result, error = None, None
     try:
         result = call(*args)
-    except NOT_A_RESULT as ending:
-        error = ending
+    except NOT_A_RESULT as failure:
+        error = failure
     with acting(None):
         answered.send((result, error))
 
 
 class Members:
-    """All three, in whatever life they are: the disk and the life of member i, at i - 1."""
+    """The three members across all their restarts. Member i is at index i - 1 of each list.
+
+    Attributes:
+        ack_timeout_s: How long a primary waits for the backup's ACK.
+        names: The members' names.
+        disks: The members' disks.
+        lives: Each member's latest incarnation.
+        known: The primaries that users have discovered, as an ordered set.
+    """
 
     def __init__(self, stage: SimulatedStage) -> None:
         self._stage = stage
@@ -102,31 +131,32 @@ class Members:
         self.names = [f"node-{number}" for number in range(1, MEMBERS + 1)]
         self.disks = [ForgetfulDisk(stage.chance(f"disk of {name}")) for name in self.names]
         self.lives = [self._begun(number) for number in range(1, MEMBERS + 1)]
-        self._dead: list[Life] = []  # kept: what nobody refers to would be unwound, and act
-        self.known: dict[tuple[Life, Primary], None] = {}  # whom users have taken for the primary
+        self._dead: list[Life] = []  # if collected, their green threads would unwind and run code
+        self.known: dict[tuple[Life, Primary], None] = {}
 
     def _begun(self, number: int) -> Life:
         def on_step(step: str, _: str) -> None:
             if (moment := moment_of(step)) is not None:
                 with acting(None):
-                    whom = number if self._choose.random() < 0.5 else None
-                    eventlet.spawn(self._stage.moments.now, moment, whom)
-                eventlet.sleep(0)  # who waits for this moment strikes before we go on
+                    target = number if self._choose.random() < 0.5 else None
+                    eventlet.spawn(self._stage.moments.now, moment, target)
+                eventlet.sleep(0)  # let a nemesis that waits for this step strike first
 
         name = self.names[number - 1]
         return Life(self._stage, name, self.disks[number - 1], self.ack_timeout_s, on_step)
 
     def restart(self, number: int) -> None:
+        """Start a new incarnation of the member ``number``, whose process has ended."""
         self._dead.append(self.lives[number - 1])
         self.lives[number - 1] = self._begun(number)
 
     def leading(self) -> list[tuple[Life, Primary]]:
-        """Who believes to lead, whether their connection is there or not."""
-        begun = [(one, one.member) for one in self.lives if one.member and not one.process.is_dead]
-        return [(life, found) for life, member in begun if (found := member.leadership) is not None]
+        """Return the live members that believe they are the primary, whether or not they are connected."""
+        begun = [(life, life.member) for life in self.lives if life.member and not life.process.is_dead]
+        return [(life, primary) for life, member in begun if (primary := member.leadership) is not None]
 
     def deposed(self) -> list[tuple[Life, Primary]]:
-        """Who led once, as far as users know, and lives."""
+        """Return the former primaries that users know of and whose processes are still alive."""
         return [
             (life, primary)
             for life, primary in self.known
@@ -134,7 +164,7 @@ class Members:
         ]
 
     def at(self, seat: str | None) -> int | None:
-        """The number of the member that holds this seat now, in its present life."""
+        """Return the number of the live member whose session owns the election znode ``seat``, or None."""
         node = self._stage.ensemble.nodes.get(paths.seat(seat))
         for number, life in enumerate(self.lives, 1):
             if node is not None and not life.process.is_dead and node.owner == zk.session_id(life.client):
@@ -142,61 +172,73 @@ class Members:
         return None
 
     def pair(self) -> tuple[int, int] | None:
-        """(primary, backup) by number, while both are alive and the store's epoch names them."""
+        """Return the numbers of the current epoch's primary and backup, or None unless both are alive."""
         epoch = self._stage.epoch
         primary, backup = self.at(epoch.primary_seat), self.at(epoch.backup_seat)
         return None if primary is None or backup is None else (primary, backup)
 
     def whole(self) -> bool:
-        """Whether there is a pair, and both are in their roles."""
-        if (pair := self.pair()) is None or 2 not in pair:  # node-2 is alone on its machine, and so preferred
+        """Return whether a primary and a backup on different machines have both taken up their roles."""
+        if (pair := self.pair()) is None or 2 not in pair:  # node-2 has its own machine, so it is preferred
             return False
         first, second = (self.lives[number - 1].member for number in pair)
         assert first is not None
         assert second is not None
-        leads, follows, epoch = first.primary, second.backup, self._stage.epoch
-        return leads is not None and follows is not None and leads.epoch == epoch == follows.epoch
+        primary, backup, epoch = first.primary, second.backup, self._stage.epoch
+        return primary is not None and backup is not None and primary.epoch == epoch == backup.epoch
 
     def had(self, number: int, job_id: str, digest: str) -> bool:
-        """Whether a copy with this digest was ever on this member's disk for certain, or on one it had."""
+        """Return whether the member ever had a durable copy with this digest, even on a replaced disk."""
         return sha256(self.disks[number - 1].had.get(f"{job_id}.{digest}", b"")) == digest
 
     def keeps(self, number: int, job_id: str, digest: str) -> bool:
-        """Whether it is there now, and after a power cut."""
+        """Return whether the member now has a copy with this digest that would survive a power cut."""
         copies = self.disks[number - 1].certain(FOLDER)
         return sha256(copies.get(f"{job_id}.{digest}", b"")) == digest
 
 
-# How long a request is on its way to a primary, in seconds: now and then until that one is deposed.
+# A request's travel time to a primary, in seconds. Sometimes that primary is deposed in the meantime.
 _WAYS_S = ((0.0, 0.002),) * 5 + ((0.0, 0.5), (0.5, 8.0))
 _MOST_TRIES = 6
 _LOOKS_BACK = 3
 _LOOKS_AT_ONCE = 0.6
 
 
-# By all users together, each try and each read counted.
+# The operations of all users together.
 _OPERATIONS = 120
 _LONG_HISTORY = 0.03
 _THINK_S = ((0.0, 0.05), (0.05, 0.5), (0.2, 2.0))
 
 
 class Plot:
-    """What happens, and what users do, as the seed says."""
+    """The parameters that the seed has chosen for a run.
+
+    Attributes:
+        long_history: Whether the run starts with so many old records that some must be deleted.
+        users: The number of users.
+        operations: The number of operations, shared among the users.
+        patience_s: A user's timeout, after which a request is in doubt.
+        stays: The probability that a user asks the same primary as before, even if another has taken over.
+        looks_back: The probability that a user asks a deposed primary that is still alive.
+        insists: The probability that a user retries an id that is in doubt or temporarily refused.
+        think_s: The shortest and the longest pause between a user's operations.
+        uses: Whether users mark payloads as used, which allows their copies to be deleted.
+        settles: Whether the requests in doubt are retried at the end.
+        loses_the_primary: Whether the primary's machine is lost at the end.
+        slow_at_last: Whether a last transaction is aborted while the backup is still copying it.
+    """
 
     def __init__(self, stage: SimulatedStage) -> None:
         choose, script = stage.chance("plot"), stage.script
         self.long_history = choose.random() < _LONG_HISTORY
         self.users = stage.at_most(choose.randint(2, 5), script.clients)
         self.operations = stage.at_most(_OPERATIONS, script.operations)
-        # After so long, a user takes no answer for an answer in doubt.
         self.patience_s = choose.choice((0.3, 2.0, 30.0, 30.0))
-        # How often a user asks whom it asked before, whoever leads now; one that was deposed and lives; and
-        # again with the same id, when in doubt or refused for the moment.
         self.stays = choose.choice((0.0, 0.3, 0.9))
         self.looks_back = choose.choice((0.1, 0.3, 0.7))
         self.insists = choose.choice((0.3, 0.9))
         self.think_s = _THINK_S[0] if self.long_history else choose.choice(_THINK_S)
-        self.uses = choose.random() < 0.2  # payloads are used, so that their copies may go
+        self.uses = choose.random() < 0.2
         self.settles = choose.random() < 0.5
         self.loses_the_primary = choose.random() < 0.5
         self.slow_at_last = choose.random() < 0.2
@@ -204,18 +246,24 @@ class Plot:
 
 @dataclass(eq=False)
 class StoreRequest:
-    """A request to store ``value`` that is under way, or has ended in doubt: it may take effect yet."""
+    """A request to store a value that is in progress or in doubt, and so may still take effect.
+
+    Attributes:
+        value: The payload.
+        primary: The primary that the request was sent to.
+        arrived_s: The time at which the request reached that primary, or infinity until then.
+    """
 
     value: str
     primary: Primary
-    arrived_s: float = math.inf  # when it came to its primary
+    arrived_s: float = math.inf
 
     def is_settled_by(self, refused: "StoreRequest") -> bool:
-        """Whether this can't take effect any more, since another one was refused for want of a record.
+        """Return whether this request can no longer take effect, given that ``refused`` found no record.
 
-        A primary takes them in turns, as they come, and looks behind what it has sent itself; and the store
-        obeys no primary of an earlier epoch any more. A deposed primary knows nothing of its successor's
-        requests: its refusal is of one attempt alone.
+        A primary handles requests in order of arrival, and its check for a record comes after its own
+        earlier writes. ZooKeeper also rejects the writes of a primary from an earlier epoch. But a deposed
+        primary knows nothing of its successor's requests, so its refusal covers only that one attempt.
         """
         if self.primary is refused.primary:
             return self.arrived_s < refused.arrived_s
@@ -224,17 +272,24 @@ class StoreRequest:
 
 @dataclass
 class Requests:
-    """What all users have asked for, by the request's id, which is the history's key."""
+    """The requests of all users, by request id. The id is also the key in the history.
 
-    values: dict[str, dict[str, None]] = field(default_factory=dict)  # all that was submitted under it
-    open: dict[str, list[StoreRequest]] = field(default_factory=dict)  # without an answer, or in doubt
-    stored: dict[str, str] = field(default_factory=dict)  # what was acknowledged
-    used: dict[str, None] = field(default_factory=dict)  # of that
+    Attributes:
+        values: All payloads submitted under each id, as an ordered set.
+        open: The attempts that have no response yet, or are in doubt.
+        stored: The acknowledged payload of each id.
+        used: The acknowledged ids whose payloads have been used, as an ordered set.
+    """
+
+    values: dict[str, dict[str, None]] = field(default_factory=dict)
+    open: dict[str, list[StoreRequest]] = field(default_factory=dict)
+    stored: dict[str, str] = field(default_factory=dict)
+    used: dict[str, None] = field(default_factory=dict)
 
 
 @dataclass(eq=False)
 class User:
-    """One of them: one request after the other; what it is told is recorded."""
+    """A client that sends one request at a time, and records the responses in the history."""
 
     _stage: SimulatedStage
     _members: Members
@@ -249,7 +304,7 @@ class User:
         self._choose = self._stage.chance(self.name)
 
     def act(self, operations: int, for_s: float) -> None:
-        """So many requests, or as many as there is time for."""
+        """Run ``operations`` random operations, or as many as fit into ``for_s`` seconds."""
         deadline = zk.Deadline(for_s)
         while self._asked < operations and not deadline.passed:
             self._next()
@@ -262,13 +317,13 @@ class User:
             key = f"order-{len(self._ledger.values) + 1}"
             self.insist(key, f"{key} {self._filler()}")
             return
-        # Mostly of late: what is long settled no fault can touch.
-        late = list(self._ledger.values)[-8:] if kind < 0.95 else list(self._ledger.values)
-        key = self._choose.choice(late)
+        # Prefer recent ids, because no fault can affect a transaction that was settled long ago.
+        candidates = list(self._ledger.values)[-8:] if kind < 0.95 else list(self._ledger.values)
+        key = self._choose.choice(candidates)
         if kind < 0.8:
             self.read(key)
         elif kind < 0.9:
-            self.insist(key, self._choose.choice(list(self._ledger.values[key])))  # asked for already
+            self.insist(key, self._choose.choice(list(self._ledger.values[key])))  # a repeated request
         elif kind < 0.95 or not self._plot.uses:
             self.submit(key, f"{key} by {self.name} {self._filler()}")  # another payload: a conflict
         elif key in self._ledger.stored:
@@ -278,17 +333,17 @@ class User:
         return "." * self._choose.choice((0, 5, 60, 600))
 
     def insist(self, key: str, value: str) -> None:
-        """Again with the same id, as long as it isn't decided and this user has the patience."""
+        """Submit ``value`` under the id ``key``, perhaps retry while undecided, and perhaps read it back."""
         for _ in range(_MOST_TRIES):
             if not self.submit(key, value) or self._choose.random() > self._plot.insists:
                 break
             eventlet.sleep(self._choose.uniform(0.02, 1.0))
         if self._choose.random() < _LOOKS_AT_ONCE:
-            # Where a server lags, or who is deposed doesn't know it, it isn't there yet.
+            # A lagging server, or a primary that does not know that it is deposed, would miss the value.
             self.read(key, looks_back=self._choose.choice((self._plot.looks_back, 1.0)))
 
     def submit(self, key: str, value: str) -> bool:
-        """One attempt; says whether another may end otherwise."""
+        """Make one attempt to store ``value`` under ``key``. Return whether a retry could end differently."""
         self._ledger.values.setdefault(key, {})[value] = None
         try:
             recorded_write(self._stage.recorder, self.name, key, value, lambda: self._attempt(key, value))
@@ -301,10 +356,10 @@ class User:
         earlier = self._ledger.open.setdefault(key, [])
         try:
             life, primary = self._primary()
-        except NoBackup as nobody:
+        except NoBackup as error:
             doubtful = [attempt.value for attempt in self._ledger.open.get(key, ())]
             if value in (*doubtful, self._ledger.stored.get(key)):
-                raise InDoubt("nobody leads, and an earlier attempt may have stored it") from nobody
+                raise InDoubt("nobody leads, and an earlier attempt may have stored it") from error
             raise
         attempt = StoreRequest(value, primary)
         earlier.append(attempt)
@@ -313,17 +368,23 @@ class User:
             attempt.arrived_s = time.monotonic()
             self._ask(life, primary, key, primary.submit, value.encode())
         except (Aborted, IdConflict):
-            earlier.remove(attempt)  # that is recorded
+            earlier.remove(attempt)  # ZooKeeper has a record of this outcome
             raise
         except Refused as refusal:
             earlier.remove(attempt)
-            if any(one.value == value and not one.is_settled_by(attempt) for one in earlier):
+            if any(other.value == value and not other.is_settled_by(attempt) for other in earlier):
                 raise InDoubt("this attempt did nothing, another one may have") from refusal
             raise
         earlier.remove(attempt)
 
     def read(self, key: str, looks_back: float | None = None) -> None:
-        with suppress(*NOT_A_RESULT):  # recorded as it ended
+        """Read the payload of ``key``, and record the result.
+
+        Args:
+            key: The request id.
+            looks_back: The probability of asking a deposed primary. The default is the run's.
+        """
+        with suppress(*NOT_A_RESULT):  # the history has the outcome
             recorded_read(self._stage.recorder, self.name, key, lambda: (self._text(key, looks_back), None))
 
     def _text(self, key: str, looks_back: float | None) -> str | None:
@@ -333,7 +394,7 @@ class User:
         return None if payload is None else payload.decode()
 
     def _ask(self, life: Life, primary: Primary, key: str, call: Callable[..., Any], *args: Any) -> Any:
-        """As :meth:`Life.ask`; the reason of a refusal has to be true."""
+        """Call :meth:`Life.ask`, and record a violation if the stated reason for a refusal is false."""
         stage, began_s = self._stage, time.monotonic()
         try:
             return life.ask(self._plot.patience_s, call, job_id_for(key), *args)
@@ -344,14 +405,14 @@ class User:
                 NoBackup: not (leads and stage.has_a_backup(life.client, began_s)),
                 DiskRefused: life.disk.troubled_s >= began_s,
                 IdConflict: len(self._ledger.values[key]) > 1,
-                Aborted: True,  # perhaps long ago: it is judged where it is decided
+                Aborted: True,  # perhaps long ago; PairLog checks an abort when it is decided
             }
             if not reasons.get(type(refusal)):
                 stage.needless(refusal, began_s, "that was not so")
             raise
 
     def _travel(self) -> None:
-        """A request is on its way."""
+        """Wait while a request travels to the primary."""
         eventlet.sleep(self._choose.uniform(*self._choose.choice(_WAYS_S)))
 
     def _primary(self, looks_back: float | None = None) -> tuple[Life, Primary]:
@@ -359,7 +420,7 @@ class User:
             if not (leading := self._members.leading()):
                 eventlet.sleep(0.05)
                 raise NoBackup("no primary leads at the moment: nothing was written")
-            newest = max(leading, key=lambda one: one[1].epoch.number)
+            newest = max(leading, key=lambda leader: leader[1].epoch.number)
             self._known = newest if self._choose.random() < 0.7 else self._choose.choice(leading)
             self._members.known[self._known] = None
         looks_back = self._plot.looks_back if looks_back is None else looks_back
@@ -368,7 +429,7 @@ class User:
         return self._known
 
     def _use(self, key: str) -> None:
-        """As a job's payload is when it has a result: from now on the copies may go."""
+        """Give the transaction a result, as a finished job has. Its copies may then be deleted."""
         self._ledger.used[key] = None
         with suppress(*zk.NO_REPLY, NodeExistsError):
             used = self._director.create_async(paths.result(job_id_for(key)), b"used")

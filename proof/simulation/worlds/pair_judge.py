@@ -1,8 +1,10 @@
-"""What is judged of a pair: each decision, as the store's log has it; and what is left when all is healed.
+"""This module checks the primary-backup workload, both during a run and after all faults are healed.
 
-The log is the one order of everything that was asked of the store. So what a client can see only by luck, for
-an instant or at a server that lags, shows here each time: each decision is one, by who leads, of what is on
-two disks. In the end there is a look at both disks, at what the primary reads, and then at its successor.
+During the run it checks ZooKeeper's transaction log, which orders all writes. The log always shows a
+violation that a client would see only by luck, for an instant or at a lagging server. Each transaction
+must be decided once, by the current primary, and may be committed only if its payload is on two disks.
+
+The final audit inspects both disks, what the primary reads, and then what its successor reads.
 """
 
 import time
@@ -32,28 +34,42 @@ from proof.common.patience import until
 from proof.simulation.simulated_stage import LOOK, SimulatedStage
 from proof.simulation.worlds.pair_cast import FOLDER, MEMBERS, Members, Requests
 
-# Exchanges from a record to its ACK at the primary. The backup lists, asks, copies and creates, the primary
-# reads; a list and a read may be under way.
+# The exchanges from a new record until the primary has its ACK. The backup lists, asks, copies and creates,
+# and the primary reads. An earlier list and an earlier read may still be in progress.
 _ACK = 7
 
 
 class PairLog:
-    """Listens to an ensemble."""
+    """A checker that inspects each entry of ZooKeeper's transaction log as it takes effect.
+
+    Attributes:
+        outcomes: Each transaction's outcome, and the time at which it was decided.
+        used: The transactions that have a result, and whose copies may therefore be gone.
+        led_since: The zxid at which the current primary took over.
+        complaints: The violations found.
+    """
 
     def __init__(self, stage: SimulatedStage, members: Members, later: Container[str] = ()) -> None:
-        """``later``: of the records that are there, those that have a thousand older ones."""
+        """Start listening to the ensemble.
+
+        Args:
+            stage: The run's harness.
+            members: The members, whose disks are inspected.
+            later: The ids of the existing records that have a thousand older records, and so must not be
+                deleted.
+        """
         self._later = later
         self._stage, self._ensemble, self._members = stage, stage.ensemble, members
         self._epoch = NO_EPOCH
-        self.outcomes: dict[str, tuple[Outcome, float]] = {}  # with the seconds at which each was decided
-        self.used: dict[str, None] = {}  # transactions with a result: their copies may be gone
+        self.outcomes: dict[str, tuple[Outcome, float]] = {}
+        self.used: dict[str, None] = {}
         self._published: dict[str, str] = {}  # the digest, by transaction
-        self.led_since = 0  # the zxid
+        self.led_since = 0
         self.complaints: list[Violation] = []
         self._ensemble.listeners.append(self._heard)
 
     def close(self) -> None:
-        """Listen no more."""
+        """Stop listening to the ensemble."""
         self._ensemble.listeners.remove(self._heard)
 
     def _heard(self, entry: LogEntry) -> None:
@@ -77,7 +93,7 @@ class PairLog:
         self.complaints.append(Violation(promise, sentence, job_id))
 
     def _raised(self, node: tree.Node, zxid: int) -> None:
-        """By who is first in line; a backup that it names has every copy."""
+        """Check a new epoch: its primary is first in the election, and its backup has every copy."""
         old, new = self._epoch, Epoch.from_znode(node.data, node.version)
         self._epoch = new
         if new.primary_seat != old.primary_seat:
@@ -130,21 +146,21 @@ class PairLog:
             self._aborted(job_id, record)
 
     def _aborted(self, job_id: str, record: tree.Node) -> None:
-        """In the epoch in which it was published: only after all its patience, for a backup in trouble."""
+        """Check an abort in the transaction's own epoch: it needs a full timeout and a fault in the pair."""
         stage, members = self._stage, self._members
-        since_s, patience_s = stage.moment_s(record.ctime_ms), members.ack_timeout_s
+        since_s, timeout_s = stage.moment_s(record.ctime_ms), members.ack_timeout_s
         if record.czxid < self._ensemble.nodes[paths.EPOCH].mzxid:
             return
-        if not stage.has_passed(patience_s, since_s):
-            stage.needless(f"{job_id} is aborted", since_s, f"only a part of its {patience_s:g} s passed")
+        if not stage.has_passed(timeout_s, since_s):
+            stage.needless(f"{job_id} is aborted", since_s, f"only a part of its {timeout_s:g} s passed")
         elif (pair := members.pair()) is not None:
             primary, backup = (members.lives[number - 1] for number in pair)
-            # A backup may have all records before it: three exchanges each, eight at a time.
+            # The backup may first have to process every record: three exchanges each, eight at a time.
             exchanges = _ACK + len(self._ensemble.nodes[paths.JOBS].children) * 3 / 8
-            told_s = since_s - LOOK * stage.exchange_s
-            is_sound = stage.is_quick(backup.client, told_s) and backup.disk.troubled_s < since_s
-            in_time = exchanges * stage.exchange_s < patience_s
-            if is_sound and in_time and stage.has_a_backup(primary.client, since_s):
+            notified_s = since_s - LOOK * stage.exchange_s
+            is_healthy = stage.is_quick(backup.client, notified_s) and backup.disk.troubled_s < since_s
+            in_time = exchanges * stage.exchange_s < timeout_s
+            if is_healthy and in_time and stage.has_a_backup(primary.client, since_s):
                 stage.needless(f"{job_id} is aborted", since_s, "nothing ailed the pair")
 
     def _forgotten(self, job_id: str) -> None:
@@ -158,9 +174,9 @@ class PairLog:
             self._complain("the last thousand records stay", f"{job_id} is forgotten, and {left} are left")
 
 
-# Within this long everything must be whole again, in seconds: sessions end, and a long history is copied.
+# The time limit for recovery, in seconds. Sessions must expire, and a long history must be copied.
 _WHOLE_S = 900.0
-# Within this long a backup has dropped what was aborted.
+# The time limit for a backup to delete the copies of aborted transactions, in seconds.
 _DROPPED_S = 60.0
 _PATIENCE_S, _LOOK_S = 60.0, 0.25
 _TRIES = 10
@@ -169,7 +185,15 @@ DURABLE = "acknowledged is kept, refused is not"
 
 
 class Audit:
-    """One look at everything, after the nemeses have healed what they harmed."""
+    """The final checks, which run after the nemeses have healed all faults.
+
+    Args:
+        stage: The run's harness.
+        members: The three members.
+        ledger: The users' requests.
+        log: The checker of the transaction log.
+        director: A ZooKeeper client that belongs to the harness.
+    """
 
     def __init__(
         self, stage: SimulatedStage, members: Members, ledger: Requests, log: PairLog, director: Any
@@ -178,11 +202,11 @@ class Audit:
         self._director = director
 
     def is_whole(self) -> bool:
-        """Whether there is a pair again in the end."""
+        """Wait for a healthy primary and backup, and return whether they appeared in time."""
         return until(self._members.whole, _WHOLE_S, _LOOK_S)
 
     def look(self) -> None:
-        """What the primary reads, and what is on the disks of the pair."""
+        """Record what the primary reads and what both disks hold, and check for undecided transactions."""
         keys = self._ledger.values
 
         def dropped() -> bool:
@@ -196,29 +220,34 @@ class Audit:
         self._look_for_the_undecided()
 
     def lose_the_primary(self) -> None:
-        """Its machine is lost, and the store's payloads, too: what the backup has on its disk is enough."""
-        self._log.close()  # a backup to be has nothing to copy from now on
+        """Kill the primary and erase ZooKeeper's payloads, then record what the successor reads.
+
+        The copies on the backup's disk must be enough to serve every committed payload.
+        """
+        self._log.close()  # from now on a new backup has nothing to copy
         primary, backup = self._members.pair() or (0, 0)
         kept = [key for key in self._ledger.values if self._is_kept(key)]
         for key in kept:
             self._blank(key)
         self._stage.recorder.fault("lost", self._members.names[primary - 1])
         self._members.lives[primary - 1].end()
-        heir = self._members.lives[backup - 1]
-        until(lambda: heir.member is not None and heir.member.primary is not None, _WHOLE_S, _LOOK_S)
+        successor = self._members.lives[backup - 1]
+        until(
+            lambda: successor.member is not None and successor.member.primary is not None, _WHOLE_S, _LOOK_S
+        )
         for key in kept:
             self._read("successor", key)
 
     def _blank(self, key: str) -> None:
         empty = partial(self._director.set_async, paths.job(job_id_for(key)), b"")
-        patience = zk.Deadline(_PATIENCE_S)
-        zk.insist(self._director, lambda: zk.wait(empty(), zk.Deadline(zk.STEP_S)), patience)
+        deadline = zk.Deadline(_PATIENCE_S)
+        zk.insist(self._director, lambda: zk.wait(empty(), zk.Deadline(zk.STEP_S)), deadline)
 
     def verdicts(self) -> Iterator[tuple[str, Verdict]]:
-        """(what was asked, the verdict)."""
+        """Yield the name of each checked guarantee, together with its verdict."""
         history = self._stage.recorder.history()
-        # Of what has been used nothing is promised any more.
-        kept = [one for one in history.operations if one.key not in self._ledger.used]
+        # No guarantee applies to a payload after it has been used.
+        kept = [operation for operation in history.operations if operation.key not in self._ledger.used]
         yield DURABLE, judge_payloads(History.of([*kept, *history.faults]))
         for complaint in self._log.complaints:
             yield complaint.promise, Verdict("violated", complaint.sentence, self._witness(complaint))
@@ -238,23 +267,28 @@ class Audit:
         outcome = self._outcome(key)
         return outcome is not None and outcome.decision == "committed" and key not in self._ledger.used
 
-    def _read(self, who: str, key: str) -> None:
-        """Nothing is there if nobody leads, or who leads is in doubt each time: it hasn't the copy."""
+    def _read(self, reader: str, key: str) -> None:
+        """Record what the primary reads for ``key``.
+
+        If there is no primary, or every read is in doubt because the copy is missing, record None.
+        """
         for _ in range(_TRIES):
             for life, primary in self._members.leading():
                 with suppress(*NOT_A_RESULT):
                     payload = life.ask(_PATIENCE_S, primary.read, job_id_for(key))
-                    self._stage.recorder.observe(who, key, payload.decode() if payload is not None else None)
+                    self._stage.recorder.observe(
+                        reader, key, payload.decode() if payload is not None else None
+                    )
                     return
             eventlet.sleep(1.0)
-        self._stage.recorder.observe(who, key, None)
+        self._stage.recorder.observe(reader, key, None)
 
     def _pair(self) -> Iterator[tuple[str, ForgetfulDisk]]:
         for number in self._members.pair() or ():
             yield self._members.names[number - 1], self._members.disks[number - 1]
 
     def _observe_disks(self, key: str) -> None:
-        """What was committed must be there after a power cut, too; of the rest, nothing that one can see."""
+        """Record both disks' copies. A committed copy must be durable, and no other may be visible."""
         for name, disk in self._pair():
             found = self._strays_on(disk, key)
             outcome = self._outcome(key)
@@ -266,11 +300,14 @@ class Audit:
                 self._stage.recorder.observe(f"disk of {name}", key, text)
 
     def _strays_on(self, disk: ForgetfulDisk, key: str) -> list[bytes | None]:
-        """Copies of what was not committed. One that no record names may stay for a day: of an attempt in
-        doubt, or where a failing disk could not sync its removal."""
+        """Return the copies on ``disk`` that were not committed and should have been deleted.
+
+        A copy that no record refers to may stay for a day. It comes from an attempt in doubt, or from a
+        failing disk that could not sync the deletion.
+        """
         outcome, job_id = self._outcome(key), job_id_for(key)
         recorded = outcome.sha256 if outcome is not None else ""
-        excused = {sha256(one.value.encode()) for one in self._ledger.open.get(key, ())} - {recorded}
+        excused = {sha256(attempt.value.encode()) for attempt in self._ledger.open.get(key, ())} - {recorded}
         if outcome is not None and outcome.decision == "committed":
             excused.add(recorded)
         if outcome is None:

@@ -1,17 +1,19 @@
-"""A primary, its backup and a third member: is what they acknowledge kept, whatever befalls one of them?
+"""The ``pair`` workload checks that primary-backup replication keeps every acknowledged payload.
 
-Two to five users store payloads through whom they take for the primary, ask again with the same id, ask for
-another payload under it, and read back. The nemesis cuts lines (also for replies alone), slows lines and
-disks, fills disks, stops and ends processes and cuts the power, mostly where a transaction is half done; and
-it harms the servers.
+There are three members: a primary, its backup and a spare. Two to five users store payloads through the
+member that they believe to be the primary. They also retry with the same id, submit a different payload
+under a used id, and read payloads back. The nemesis cuts links (sometimes only the replies), slows links
+and disks, fills disks, pauses and kills processes, and cuts the power. It strikes mostly in the middle of
+a transaction. The ZooKeeper servers get faults too.
 
-What is promised is that one pod lost at a time loses nothing. So, at the same time, one disk at most forgets
-what it hasn't synced; and a disk is lost as a whole only while the epoch in force has a primary and a backup
-that live, so that the other of the two has everything. Lines and processes may fail two at a time: a process
-that comes back has its disk. A store that forgets is no part of it.
+The guarantee is that losing one pod at a time loses no data. Therefore at most one disk at a time loses
+its unsynced data. A whole disk is lost only while the current epoch has a live primary and a live backup,
+so that the other of the two has everything. Links and processes may fail two at a time, because a
+restarted process still has its disk. ZooKeeper does not lose its history in this workload.
 
-In a few seeds the pair has a long history, so that old records are forgotten. At the end all is healed and
-looked at (``pair_judge``); in half of the seeds the primary's machine is lost then, and the store's payloads.
+In a few seeds the pair starts with a long history, so that old records are deleted. At the end all faults
+are healed and ``pair_judge`` audits the state. In half of the seeds the primary's machine and ZooKeeper's
+copies of the payloads are then lost.
 """
 
 import random
@@ -33,28 +35,32 @@ from proof.simulation.simulated_stage import Ambush, Nemesis, Played, Script, Si
 from proof.simulation.worlds.pair_cast import MEMBERS, Life, Members, Plot, Requests, User
 from proof.simulation.worlds.pair_judge import Audit, PairLog
 
-# How long it waits for a take-over, beyond a session's time, in seconds.
+# How long the ambush waits for a takeover after the session timeout, in seconds.
 _ELECTED_S = 3.0
-# How often a primary is deposed while the third member is away.
+# The probability that the third member is cut off while a primary is deposed after publishing.
 _ALONE = 0.8
-# How often the successor is held up, too, until the deposed one is back: for this part of a session.
+# The probability that the successor is paused until the deposed primary is back, and the length of that pause
+# as a fraction of the session timeout.
 _HELD_UP = 0.7
 _PART = 0.3
-# Else the deposed one comes back at most so much later, in seconds.
+# Otherwise the deposed primary returns within this many seconds of the takeover.
 _BACK_S = 0.5
-# How often a way is slow after its connections were lost, and for how long, in seconds.
+# The probability that a link is slow after its connections broke, and for how many seconds.
 _SLOW = 0.5
 _SLOW_S = (0.5, 5.0)
 
 
 class PairAmbush(Ambush):
-    """Two schedules that random faults hardly draw; what is said and decided in them is to stay true.
+    """An ambush with two schedules that random faults rarely produce.
 
-    deposed      a primary is away in the middle of a transaction until another has taken over, and is back
-                 before that one has settled it, or a little later. Or the heir, whose disk was full, is alone
-                 and interrupted, twice: the deposed one is to be its backup, and then leads again
-    elsewhere    who changes the epoch, or has just copied, loses its connection: it asks again at another
-                 server, which may lag, while the others go on
+    Responses and decisions made during these schedules must remain true afterwards.
+
+    - Deposed: the primary is unavailable in the middle of a transaction until another member has taken
+      over. It returns before the successor has settled the transaction, or shortly after. In a variant,
+      the successor had a full disk, is the only member left, and is paused twice. The deposed primary must
+      then become its backup, and later becomes the primary again.
+    - Elsewhere: a member that changes the epoch, or has just copied a payload, loses its connection. It
+      retries at another server, which may lag, while the other members continue.
     """
 
     first, when = 20_000, (*OF_A_TRANSACTION, Moment.COPIED, Moment.TAKE_OVER)
@@ -65,6 +71,7 @@ class PairAmbush(Ambush):
         super().__init__(stage, rest_s, "ambush")
 
     def stop(self) -> None:
+        """Stop the ambush, and heal its faults."""
         self._thread.kill()
         for disk in self._members.disks:
             disk.is_full = False
@@ -72,6 +79,7 @@ class PairAmbush(Ambush):
             self._heal(life)
 
     def strike(self, choose: random.Random, moment: str) -> None:
+        """Run the schedule that fits the injection point ``moment``."""
         epoch = self._stage.epoch
         primary, backup = self._members.at(epoch.primary_seat), self._members.at(epoch.backup_seat)
         if moment == Moment.TAKE_OVER:
@@ -96,15 +104,16 @@ class PairAmbush(Ambush):
         disk.is_full = alone
         third = [self._harm(6 - primary - backup, Fault.CUT)] if alone else []
         deposed = self._harm(primary, choose.choice((Fault.CUT, Fault.PAUSE)))
-        heir = self._stage.moments.wait(Moment.TAKE_OVER, self._stage.session_s + _ELECTED_S)
-        if heir not in (None, primary) and (alone or choose.random() < _HELD_UP):
-            held_up = self._harm(heir or primary, Fault.PAUSE)
+        successor = self._stage.moments.wait(Moment.TAKE_OVER, self._stage.session_s + _ELECTED_S)
+        if successor not in (None, primary) and (alone or choose.random() < _HELD_UP):
+            held_up = self._harm(successor or primary, Fault.PAUSE)
             eventlet.sleep(choose.uniform(0.0, _PART * self._stage.session_s))
             self._heal(deposed)
             eventlet.sleep(choose.uniform(alone * _PART, (1 + alone) * _PART) * self._stage.session_s)
             self._heal(held_up)
             if alone and self._stage.moments.wait(Moment.TAKE_OVER, _ELECTED_S) is not None:
-                held_up = self._harm(heir or primary, Fault.PAUSE)  # has it settled all?
+                # tests whether it has settled everything
+                held_up = self._harm(successor or primary, Fault.PAUSE)
                 eventlet.sleep(self._stage.session_s + _BACK_S)
                 self._heal(held_up)
         else:
@@ -125,28 +134,31 @@ class PairAmbush(Ambush):
         return life
 
     def _heal(self, life: Life) -> None:
-        if life in self._away:  # the heir may be the third, and is healed already
+        if life in self._away:  # the successor may be the third member, and already healed
             name, fault = self._away.pop(life)
             self._stage.recorder.fault(faults.HEALED_BY[fault], name)
             life.go_on()
 
 
-# Of a long history's records so many are younger than the last thousand before them.
+# The number of records in a long history that are younger than the first thousand.
 _LATER = 100
 _REST_S = ((0.05, 1.0), (0.3, 4.0), (2.0, 12.0))
-# From below an operation's time to beyond a session's; in some seeds mostly beyond.
+# A fault lasts from less than an operation to more than a session timeout. In some seeds most faults outlast
+# the session.
 _LASTING_S = ((0.003, 15.0), (1.0, 30.0))
 _DEADLINE_S = 60.0
-# In seconds: most users are done sooner. Patient ones, of a pair that is seldom whole, would go on for hours.
+# The users' time limit, in seconds. Most finish sooner, but users with long timeouts would continue for hours
+# if the pair is rarely healthy.
 _LONGEST_S = 1200.0
 _ASKS_AGAIN, _BREATH_S = 50, 0.5
 _ALL = (*TO_PARTICIPANTS, *TO_DISKS, Fault.PAUSE)
-# What a primary outlives: it comes back, and learns that another leads.
+# The faults that a primary survives. It comes back and learns that another member has taken over.
 _DEPOSING = (Fault.CUT, Fault.PAUSE)
 _Nemesis: TypeAlias = Nemesis | PairAmbush
 
 
 def play(script: Script) -> Played:
+    """Run the workload with the parameters in ``script``, and return the checked result."""
     stage = SimulatedStage(script)
     plot, ledger = Plot(stage), Requests()
     director = stage.connect(stage.line(), 60.0)
@@ -155,7 +167,7 @@ def play(script: Script) -> Played:
     members = Members(stage)
     log = PairLog(stage, members, later)
     audit = Audit(stage, members, ledger, log, director)
-    whole = audit.is_whole()
+    healthy = audit.is_whole()
     users = [
         User(stage, members, ledger, plot, f"user-{number + 1}", director) for number in range(plot.users)
     ]
@@ -164,8 +176,8 @@ def play(script: Script) -> Played:
         thread.wait()
     for nemesis in nemeses:
         nemesis.stop()
-    whole = audit.is_whole() and whole
-    if whole:
+    healthy = audit.is_whole() and healthy
+    if healthy:
         if plot.long_history:
             _decide_a_hundred(members)
         if plot.settles:
@@ -177,32 +189,33 @@ def play(script: Script) -> Played:
         audit.look()
         if plot.loses_the_primary:
             audit.lose_the_primary()
-    return stage.played(_verdicts(audit, whole), plot.users)
+    return stage.played(_verdicts(audit, healthy), plot.users)
 
 
-def _verdicts(audit: Audit, whole: bool) -> Iterator[tuple[str, Verdict]]:
+def _verdicts(audit: Audit, healthy: bool) -> Iterator[tuple[str, Verdict]]:
     yield from audit.verdicts()
-    if not whole:
+    if not healthy:
         yield "a pair again", violated("there was no pair again after all was healed")
 
 
 def _overtaken_by_its_abort(members: Members, user: User) -> None:
-    """The backup is still writing its copy when the primary loses its patience: it must not stay."""
+    """Make the primary time out while the backup is still writing its copy, which must then be deleted."""
     _, backup = members.pair() or (0, 0)
     disk = members.disks[backup - 1]
     disk.delay_s = slow_s = members.ack_timeout_s + _BREATH_S
     for _ in range(_ASKS_AGAIN):
         if not user.submit("late", "late"):
-            break  # it has been told how it ended
+            break  # the user has learned the outcome
         eventlet.sleep(_BREATH_S)
     disk.delay_s = 0.0
-    eventlet.sleep(slow_s)  # the copy in the making ends, and is dropped
+    eventlet.sleep(slow_s)  # the unfinished copy is completed and then deleted
 
 
 def _remember(director: Any) -> frozenset[str]:
-    """So many used transactions that some may be forgotten; returns those that came an hour after the others.
+    """Create so many used transactions that some may be deleted, and let an hour pass.
 
-    Then another hour passes.
+    Returns:
+        The ids of the last transactions, which were created an hour after the others.
     """
     job_ids = [job_id_for(f"old-{number}") for number in range(KEEP_LAST + _LATER)]
     for job_id in job_ids:
@@ -219,8 +232,8 @@ def _remember(director: Any) -> frozenset[str]:
 
 
 def _decide_a_hundred(members: Members) -> None:
-    """Then their primary looks at what may be forgotten."""
-    life, primary = max(members.leading(), key=lambda one: one[1].epoch.number)
+    """Decide enough transactions to make the primary start its retention sweep."""
+    life, primary = max(members.leading(), key=lambda leader: leader[1].epoch.number)
     for number in range(TIDY_EVERY):
         with suppress(*NOT_A_RESULT):  # an abort is a decision, too
             life.ask(_DEADLINE_S, primary.submit, job_id_for(f"last-{number}"), b"last")
@@ -242,7 +255,7 @@ def _nemeses(stage: SimulatedStage, members: Members, plot: Plot) -> list[_Nemes
 
 
 class _Harms:
-    """Does what the nemesis orders, as far as the promise reaches."""
+    """Injects the faults that the nemesis orders, except those that the guarantee does not cover."""
 
     def __init__(self, members: Members, choose: random.Random) -> None:
         self._members, self._choose = members, choose

@@ -1,9 +1,11 @@
-"""Registers over replicas: are they linearizable, whatever befalls their hosts, the servers and the ways?
+"""The ``quorum`` workload checks that quorum registers stay linearizable when hosts, servers and links fail.
 
-Three to seven replicas, two to five clients. In one seed a client reaches replica i through host i's own way,
-as in the demo; in another the clients have ways of their own, and only a host's death takes its replica
-offline, as with pods. In some, each replica has a second host that waits for the first one's session to end;
-in some, a replica loses its data.
+A run has three to seven replicas and two to five clients. In some seeds a client reaches replica i through
+the link of host i, as in the demo. In other seeds each client has its own link, and a replica goes offline
+only when its host dies, as with pods. In some seeds each replica has a spare host that waits for the first
+host's session to end. In some seeds a replica loses its data.
+
+In the code, a link is called a "way".
 """
 
 import random
@@ -35,14 +37,23 @@ _HEDGE_S = 0.05
 
 
 class Service:
-    """Was an operation refused that could have been done? The world knows who was served; a client can't.
+    """The availability check for one client, which detects refusals that were not necessary.
 
-    A quorum is to be available while max(R, W) hosts live. So nothing may be refused while so many replicas
-    are served without a break: connected all the time, with a host and their data. Two ways to refuse:
+    A register must be available while max(R, W) hosts are alive. An operation may therefore not be refused
+    if that many replicas were served throughout. A replica is served if the client is connected to it, and
+    it has a host and its data. The simulation knows this, although a client cannot. There are two kinds of
+    refusal:
 
-    before its time is over   some replicas said no; then too many did
-    when it is over           too few have answered. Who was served does within a hedge and one exchange,
-                              where its way was whole for long enough and nobody harmed the servers
+    - Before the timeout, because replicas reported errors. Too many replicas must really have been
+      unavailable.
+    - At the timeout, because too few replicas responded. A served replica responds within the hedging
+      delay plus one exchange, if its link has been healthy for long enough and the servers have no
+      nemesis.
+
+    Args:
+        stage: The run's harness.
+        sessions: The ZooKeeper client through which this client reaches each replica.
+        patience_s: The timeout of an operation.
     """
 
     def __init__(self, stage: SimulatedStage, sessions: Sequence[Any], patience_s: float) -> None:
@@ -51,7 +62,7 @@ class Service:
 
     @contextmanager
     def owes(self, key: str, need: int) -> Iterator[None]:
-        """What is done within may be refused only if fewer replicas were served."""
+        """Record a violation if the enclosed operation is refused while ``need`` replicas are served."""
         began_s, last = now_s(), self._stage.ensemble.zxid
         try:
             yield
@@ -67,35 +78,48 @@ class Service:
             raise
 
     def _was_served(self, key: str, index: int, began_s: float, last: int) -> bool:
-        """Ever since: a znode that is older has been there all the time."""
+        """Return whether a replica has been served throughout, since ``began_s`` and the zxid ``last``.
+
+        A znode that exists now and was created by that zxid has existed all the time.
+        """
         found = map(self._stage.ensemble.nodes.get, (paths.host(index), paths.replica(key, index)))
         is_there = all(node is not None and node.czxid <= last for node in found)
         session = self._sessions[index - 1]
         return is_there and session.connected and session.connected_s < began_s
 
 
-# For how long it waits for a write, in seconds.
+# How long the ambush waits for a write, in seconds.
 _WAITS_S = 5.0
-# How often the few are away then, until the next write is stored: how long that takes, in seconds.
+# The probability that the replicas with the partial write then become unavailable until the next write is
+# stored, and the seconds allowed for storing it.
 _GO_AWAY, _STORED_S = 0.8, (0.01, 0.1)
 _FAULTS = (Fault.CUT, Fault.CRASH, Fault.CRASH)
-# How often all replicas break off, and how long after the write has begun, in seconds: some have it by then.
+# The probability that all links break during a write, and the seconds from the write's start until they
+# break. Some replicas have the write by then.
 _ALL = 0.2
 _UNDER_WAY_S = (0.0, 0.006)
 
 
 class PartialWrites(Ambush):
-    """Writes that end at a few replicas, and then those few are away: random faults hardly draw that.
+    """An ambush that lets a write reach only a few replicas, and then makes those replicas unavailable.
 
-    in doubt     fewer than W replicas have it, and the others don't know its version. What a client reads or
-                 writes next is what write-back, the write's own id and the order of versions are for
-    no reply     all break off while the write is under way: some may have it, and none has said so
-    lost data    W replicas have it, and one loses its data: it must not vote with those that never had it.
-                 Or the first to acknowledge does at once, before the Wth
-    no hosts     clients with ways of their own lose their connections, once or twice, during the write; and
-                 when they ask again all hosts have died
+    Random faults rarely produce these four schedules:
 
-    ``lose`` takes the data of a replica away. It is called once at most, since what is lost stays so.
+    - In doubt: fewer than W replicas have the write, and the others do not know its version. The next
+      reads and writes then depend on write-back, on unique write ids and on the order of versions.
+    - No reply: all links break during the write. Some replicas may have it, but none has acknowledged it.
+    - Lost data: W replicas have the write, and one loses its data. That replica must not vote together
+      with those that never had the write. Alternatively, the first replica to acknowledge loses its data
+      at once, before the Wth acknowledgement.
+    - No hosts: clients with their own links lose their connections once or twice during the write. When
+      they retry, all hosts have died.
+
+    Args:
+        stage: The run's harness.
+        cast: The run's parameters and links.
+        rest_s: The shortest and the longest pause before each strike.
+        lose: Deletes the data of the replica with a given index, or None for no loss. It is called at most
+            once, because the loss is permanent.
     """
 
     first, when = 30_000, (Moment.VERSION_KNOWN,)
@@ -111,29 +135,31 @@ class PartialWrites(Ambush):
         super().__init__(stage, rest_s, "partial writes")
 
     def stop(self) -> None:
+        """Stop the ambush, and heal all links."""
         self._thread.kill()
         for way in self._cast.ways:
             way.heal()
 
     def strike(self, choose: random.Random, moment: str) -> None:
+        """Run one of the schedules against the write that has just chosen its version."""
         replicas, w = range(1, len(self._ways) + 1), self._cast.quorum.w
-        as_long_as_it_takes = self._cast.patience_s * choose.uniform(0.5, 1.5)
+        duration_s = self._cast.patience_s * choose.uniform(0.5, 1.5)
         if self._cast.own_ways:
-            self._end_hosts(choose, as_long_as_it_takes)
+            self._end_hosts(choose, duration_s)
             return
         lose, self._lose = self._lose, None
         if lose is None and choose.random() < _ALL:
             eventlet.sleep(choose.uniform(*_UNDER_WAY_S))
             with self._away(replicas, Fault.CRASH):
-                eventlet.sleep(as_long_as_it_takes)
+                eventlet.sleep(duration_s)
             return
         few = choose.sample(replicas, w if lose else choose.randint(1, w - 1))
-        with self._away([one for one in replicas if one not in few], choose.choice(_FAULTS)):
+        with self._away([index for index in replicas if index not in few], choose.choice(_FAULTS)):
             if lose and choose.random() < 0.5:
                 self._stage.moments.wait(Moment.FIRST_ACK, _WAITS_S)
                 few.sort(key=self._cast.last_ack.__eq__)
             else:
-                eventlet.sleep(as_long_as_it_takes)
+                eventlet.sleep(duration_s)
             if lose:
                 lose(few.pop())
         if lose or choose.random() < _GO_AWAY:
@@ -169,30 +195,31 @@ class PartialWrites(Ambush):
                 self._cast.ways[replica - 1].heal()
 
 
-# Of all clients together: many short runs meet more than a few long ones.
+# The operations of all clients together. Many short runs find more bugs than a few long ones.
 _OPERATIONS = (30, 60, 120, 240)
-# A client's longest operation, in seconds; one in a few seeds is less patient than the network is slow.
+# The choices for a client's timeout, in seconds. In some seeds it is shorter than the network's delays.
 _PATIENCE_S = (0.2, 0.5, 2.0, 2.0)
 _THINK_S = ((0.0, 0.02), (0.01, 0.08), (0.05, 0.5))
-# How many of its operations are reads, of the first client and of the others: a wrong read shows by another
-# one before the next write, and a writer's next write must not be hidden by another client's.
+# The share of reads for the first client and for the others. A wrong read shows only through another read
+# before the next write, and other clients' writes must not hide a writer's next write.
 _READS = ((0.5, 0.5), (0.8, 0.8), (0.4, 0.95), (0.4, 1.0))
-# Between two faults, in times of a client's longest thought: else short runs end before the first.
+# The pause between faults, in multiples of a client's longest pause. Otherwise a short run would end before
+# its first fault.
 _REST = ((1.0, 10.0), (1.0, 10.0), (5.0, 50.0))
 _LASTING_S = (0.003, 12.0)
-# Of values: they are kept to the letter, whatever these are.
+# Suffixes of the written values. A register must preserve any value byte for byte.
 _ENDS = ("", "\n", "", " ", "", "\n\nx", "", "\0", "", "x" * 3000)
-# How often a client whose write is in doubt rolls it forward, and a replica loses its data in a run.
+# The probability that a client rolls a write in doubt forward, and that a run has a replica lose its data.
 _ROLLS_FORWARD = 0.5
 _LOSES_DATA = 0.2
-# In how many runs writes are made to end at a few replicas.
+# The probability that a run has the ambush PartialWrites.
 _PARTIAL = 0.9
-# The number of a loss at any time.
+# The fault number of a data loss at a random time.
 _LOSS = 20_000
 
 
 class _Cast:
-    """Who takes part, as the seed says."""
+    """The parameters that the seed has chosen for a run, and the run's links and sessions."""
 
     def __init__(self, stage: SimulatedStage) -> None:
         choose, script = stage.chance("cast"), stage.script
@@ -208,12 +235,13 @@ class _Cast:
         self.patience_s = choose.choice(_PATIENCE_S)
         self.think_s = choose.choice(_THINK_S)
         self.reads = choose.choice(_READS)
-        self.ways: list[SimulatedLink] = []  # of host i, at i - 1; the spare's follow
+        self.ways: list[SimulatedLink] = []  # host i's link is at i - 1; spares and clients follow
         self.sessions: list[Any] = []
-        self.last_ack = 0  # the replica
+        self.last_ack = 0  # the replica that acknowledged most recently
 
 
 def play(script: Script) -> Played:
+    """Run the workload with the parameters in ``script``, and return the checked result."""
     stage = SimulatedStage(script)
     cast = _Cast(stage)
     _bring_hosts(stage, cast)
@@ -243,7 +271,7 @@ def _bring_hosts(stage: SimulatedStage, cast: _Cast) -> None:
 
 
 class _Stubborn(Register):
-    """A write in doubt is now and then asked for again, under the version that it has."""
+    """A register that sometimes retries a write in doubt, under the same version."""
 
     def write(self, value: bytes) -> Version:
         try:
@@ -255,18 +283,18 @@ class _Stubborn(Register):
 
 
 def _value(name: str, number: int) -> str:
-    """No two are alike, so one client alone writes an empty one."""
+    """Return a unique value to write. To keep it unique, only one client writes the empty value."""
     return "" if (name, number) == ("client-1", 2) else f"{name}-{number}{_ENDS[number % len(_ENDS)]}"
 
 
 class _Client:
-    """Reads and writes, and thinks between; what it is told is recorded."""
+    """A client that reads and writes with pauses in between, and records its operations in the history."""
 
     def __init__(self, stage: SimulatedStage, cast: _Cast, name: str) -> None:
         self._cast, self._moments = cast, stage.moments
         self._choose = stage.chance(name)
         self._reads = cast.reads[name != "client-1"]
-        self._way: int | None = None  # the number of its own way, if it has one: whom a moment concerns
+        self._way: int | None = None  # the number of its own link, if any, for targeted faults
         self._acks: Counter[Version] = Counter()
         n = cast.quorum.n
         ways = [stage.line() for _ in range(n)] if cast.own_ways else cast.ways[:n]
@@ -297,7 +325,7 @@ class _Client:
                     register.create()
                     break
                 except InDoubt:
-                    continue  # "creating it again is harmless"
+                    continue  # creating a register twice is harmless
 
     def act(self, operations: int) -> None:
         for _ in range(operations):
@@ -346,7 +374,7 @@ def _nemeses(stage: SimulatedStage, cast: _Cast) -> list[Nemesis | PartialWrites
 
 
 def _lose_data(stage: SimulatedStage, cast: _Cast, index: int) -> None:
-    """One replica's data is gone: it may not vote any more."""
+    """Delete the data of the replica ``index``, which must not vote from then on."""
     director = stage.connect(stage.line(), 60.0)
     for key in cast.keys:
         stage.recorder.fault("lose", f"replica {index}")

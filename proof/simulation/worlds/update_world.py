@@ -1,7 +1,8 @@
-"""A rolling update, or the way back: workers of two releases side by side, while users upload.
+"""The ``update`` workload simulates a rolling upgrade or downgrade while users upload jobs.
 
-All run today's code, but for a job's plan: each release writes its own, and can't read that of a later one.
-And in every other run each has jobs of its own: a result is of one release alone.
+Workers of two releases run side by side. All run the current code, except for the format of a job's plan.
+Each release writes its own format, and cannot read the format of a later release. In about half of the
+runs each release also has its own job code, and a job's result must then come from one release only.
 """
 
 from random import Random
@@ -18,23 +19,27 @@ from proof.simulation.simulated_stage import Played, Script
 from proof.simulation.worlds import worker_world
 from proof.simulation.worlds.worker_world import World
 
-# Release 10.0's plans name no phases, which each job's code knows, and it takes none that does.
+# A plan of release 10.0 does not list the phases, because each job's code knows them. That release rejects a
+# plan that lists them.
 _FIRST, _TODAY, _NEXT = "10.0", "today's", "the next one"
-# From, to. Not back to 10.0, whose masters fail what they can't read after two minutes.
+# The updates, as (from, to). There is no downgrade to 10.0, because a master of 10.0 fails a job with an
+# unreadable plan after two minutes.
 _WAYS = ((_FIRST, _TODAY), (_TODAY, _NEXT), (_NEXT, _TODAY))
 _NUMBER = b'{"format":2,"more":0,'
-# Seconds from one worker's update to the next one's, at most; and for handing over.
+# The choices for the longest pause between two workers' updates, and the time limit for an orderly shutdown,
+# in seconds.
 _REST_S = (0.5, 6.0)
 _END_S = 30.0
-# What it has sent has arrived by then.
+# The last messages of a stopped worker arrive within this many seconds.
 _LATE_S = 1.0
 
 _releases: dict[str, str] = {}  # by worker
 _world: list[World] = []
-_phases: dict[bytes, Plan] = {}  # what 10.0 has written
+_phases: dict[bytes, Plan] = {}  # the full plan for each plan that 10.0 has written
 
 
 def play(script: Script) -> Played:
+    """Run the ``worker`` workload with a rolling update, and return the checked result."""
     for module in (planning, task_worker):
         setattr(module, Plan.__name__, _Plan)
     return worker_world.play(script, _updating)
@@ -53,7 +58,7 @@ def _updating(world: World) -> Any:
 
 
 def _update(world: World, to: str, choose: Random) -> None:
-    """One worker after the other ends in an orderly way, and comes back with the other release."""
+    """Shut the workers down in an orderly way, one at a time, and restart each with the release ``to``."""
     rest_s = choose.choice(_REST_S)
     for host in choose.sample(world.hosts, len(world.hosts)):
         eventlet.sleep(choose.uniform(0.0, rest_s))
@@ -64,7 +69,7 @@ def _update(world: World, to: str, choose: Random) -> None:
 
 
 class _Plan(Plan):
-    """As the release of the worker that acts writes it, and reads it."""
+    """A plan that is written and read in the format of the running worker's release."""
 
     def to_bytes(self) -> bytes:
         release, data = _acting(), super().to_bytes()
@@ -88,5 +93,6 @@ def _codes(found: job_code.Files) -> dict[str, str]:
 
 
 def _acting() -> str:
-    acts = hubs.get_hub().acting
-    return next(_releases[host.name] for host in _world[0].hosts if host.process is acts)
+    """Return the release of the worker whose code is running now."""
+    process = hubs.get_hub().acting
+    return next(_releases[host.name] for host in _world[0].hosts if host.process is process)

@@ -1,7 +1,7 @@
-"""A worker of the simulation: ``app.worker.Worker`` and its web site, in a process that can stop and die.
+"""This module runs ``app.worker.Worker`` and its web application in a simulated process.
 
-What is left out is the HTTP server: a request is handed to the application itself, after its way there, and
-the answer takes its way back.
+The process can be paused and killed. The HTTP server is left out: a request is passed directly to the
+application after a network delay, and the response is delayed in the same way.
 """
 
 import os
@@ -32,23 +32,32 @@ from lab.simulated.network import OnALine
 from proof.common.patience import Answer
 from proof.simulation.simulated_stage import SimulatedStage
 
-# One way of a request or an answer, in seconds.
+# The one-way delay of a request or a response, in seconds.
 _HTTP_S = (0.0005, 0.01)
 _COPY_S = (0.0005, 0.02)
 _MOST_BYTES = 1 << 20
-# By inode, what was there at the last fsync: a file's size, for each is written once; a folder's names.
+# The state at the last fsync, by inode: a folder's names, or a file's size. The size is enough because each
+# file is written only once.
 _synced: dict[int, Any] = {}
 
 
 def _note(handle: int) -> None:
-    """In the place of ``os.fsync``."""
-    about = os.fstat(handle)
-    is_folder = stat.S_ISDIR(about.st_mode)
-    _synced[about.st_ino] = os.listdir(handle) if is_folder else about.st_size
+    """Replace ``os.fsync``: note what would survive a power cut."""
+    status = os.fstat(handle)
+    is_folder = stat.S_ISDIR(status.st_mode)
+    _synced[status.st_ino] = os.listdir(handle) if is_folder else status.st_size
 
 
 def copy_slowly(half_written: Callable[[Path], object], source: Path, target: Path) -> None:
-    """In the place of ``shutil.copyfile``: others run, and its process may die, between two halves."""
+    """Copy a file in two halves, as a replacement for ``shutil.copyfile``.
+
+    Other processes run between the halves, and the copying process may die there.
+
+    Args:
+        half_written: Called with ``target`` after the first half.
+        source: The file to copy.
+        target: The file to write.
+    """
     data = source.read_bytes()
     with target.open("wb", buffering=0) as file:
         file.write(data[: len(data) // 2])
@@ -58,7 +67,25 @@ def copy_slowly(half_written: Callable[[Path], object], source: Path, target: Pa
 
 
 class Host(OnALine):
-    """A machine, its disk, and the worker that lives there, one life after the other."""
+    """A simulated machine with its disk and its worker, across all restarts of the worker.
+
+    Args:
+        stage: The run's harness.
+        number: The worker's number, from 1.
+        folder: The folder that contains the workers' disks and the shared volume.
+        min_nodes: The number of live workers that the master needs to accept an upload.
+
+    Attributes:
+        name: The worker's name.
+        disk: The folder of the worker's own disk.
+        process: The current process. It is dead until :meth:`start`.
+        line: The current link to the ZooKeeper servers.
+        worker: The current incarnation's worker, or None until it has been created.
+        on_stored: Called with the job's id when a user is about to be told that an upload is stored.
+        on_refused: Called with the host, the request's arrival time and the response's JSON when an upload
+            is refused.
+        is_away: While this is true, :meth:`start` does nothing.
+    """
 
     def __init__(self, stage: SimulatedStage, number: int, folder: Path, min_nodes: int) -> None:
         os.fsync = _note  # type: ignore[assignment]  # who syncs here has a number
@@ -73,20 +100,20 @@ class Host(OnALine):
             stage.session_s, _MOST_BYTES, 86_400.0, 1 << 30, 1 << 30, 60.0, None,
             machine=f"node-{number % 2}",
         )  # fmt: skip
-        self._lives: list[Any] = []  # the dead stay: what nobody refers to would be unwound, and act
+        self._lives: list[Any] = []  # if collected, dead green threads would unwind and run code
         self.process = SimulatedProcess()
         self.process.kill()  # until it starts
         self.line = stage.line()
-        self.worker: Worker | None = None  # the present life's; None before it is there
-        self.on_stored: Callable[[str], object] = lambda job_id: None  # a user is being told that it is
-        self.on_refused: Callable[[Host, float, Any], object] = lambda host, came_s, told: None
-        self.is_away = False  # nobody can start it now
+        self.worker: Worker | None = None
+        self.on_stored: Callable[[str], object] = lambda job_id: None
+        self.on_refused: Callable[[Host, float, Any], object] = lambda host, arrived_s, response: None
+        self.is_away = False
         self._pod: Pod | None = None
 
-    # -- its lives --
+    # -- the process --
 
     def start(self) -> None:
-        """Unless it lives: several may have killed it, and each starts it again."""
+        """Start the worker unless it is running or ``is_away``. Several nemeses may try to restart it."""
         if self.is_away or not self.process.is_dead:
             return
         self.process, self.worker = SimulatedProcess(), None
@@ -113,11 +140,11 @@ class Host(OnALine):
         return client
 
     def crash(self) -> None:
-        """Its memory is gone, its disk is kept."""
+        """Kill the worker's process. Its memory is lost, and its disk is kept."""
         self.process.crash()
 
     def forget(self, folder: Path) -> None:
-        """The power has failed: names that weren't synced may be gone, and such files are torn."""
+        """Simulate a power cut in ``folder``: unsynced names may vanish, and unsynced files are damaged."""
         names = _synced.get(folder.stat().st_ino, ())
         for path in sorted(folder.iterdir()):
             if path.name not in names and self._choose.random() < 0.5:
@@ -129,21 +156,21 @@ class Host(OnALine):
 
     @property
     def leads(self) -> bool:
-        """Whether it is the master, as far as it knows."""
+        """Whether the worker believes that it is the master."""
         return self.worker is not None and self.worker.master is not None
 
     @property
     def life(self) -> WorkerSession | None:
-        """What its worker does with its present client, if it has one."""
+        """The worker's state for its current ZooKeeper client, or None if it has no client."""
         return self.worker.life if self.worker is not None else None
 
     @property
     def session(self) -> int | None:
-        """Its present one with the store; None while it has none."""
+        """The id of the worker's current ZooKeeper session, or None."""
         return zk.session_id(self.life.client) if self.life is not None else None
 
     def end(self, patience_s: float) -> None:
-        """It hands over in an orderly way, and ends; or it is killed."""
+        """Ask the worker to hand over and exit, and kill it if that takes over ``patience_s`` seconds."""
         if self.worker is not None:
             self.process.run(self.worker.stop)
         deadline = zk.Deadline(patience_s)
@@ -155,12 +182,23 @@ class Host(OnALine):
         if (moment := moment_of(step)) is not None:
             with acting(None):
                 eventlet.spawn(self._stage.moments.now, moment, self.number)
-            eventlet.sleep(0)  # who waits for this moment strikes before we go on
+            eventlet.sleep(0)  # let a nemesis that waits for this step strike first
 
-    # -- its web site --
+    # -- HTTP requests --
 
     def ask(self, method: str, path: str, patience_s: float, **more: Any) -> Answer | None:
-        """None: no answer in time, so what became of it is unknown."""
+        """Send an HTTP request to the worker.
+
+        Args:
+            method: The HTTP method.
+            path: The URL's path and query.
+            patience_s: The timeout.
+            **more: Further arguments for werkzeug's test client, such as ``data`` and ``headers``.
+
+        Returns:
+            The response, with status 0 if the worker is down. None means a timeout, so the outcome is
+                unknown.
+        """
         answered: Any = event.Event()
         after(self._choose.uniform(*_HTTP_S), self._arrived, answered, method, path, more)
         with eventlet.Timeout(patience_s, False):
@@ -175,7 +213,7 @@ class Host(OnALine):
             self.process.run(self._serve, answered, method, path, more)
 
     def _serve(self, answered: Any, method: str, path: str, more: dict[str, Any]) -> None:
-        assert self._pod is not None  # a worker is there
+        assert self._pod is not None  # the worker has been created
         began_s = now_s()
         response = WebClient(self._pod.site, use_cookies=False).open(path, method=method, **more)
         answer = Answer(response.status_code, response.get_data())

@@ -1,6 +1,7 @@
-"""What the simulated workers must have kept: judged by the store's own log, by the files, and by the users.
+"""This module checks the simulated workers against ZooKeeper's log, their files and their users' records.
 
-The log shows every transaction at the moment when it takes effect, so nothing between two looks is missed.
+The log shows every transaction at the moment when it takes effect, so the checks miss nothing that polling
+could miss.
 """
 
 import os
@@ -23,32 +24,44 @@ from proof.chaos.audit import Violation
 from proof.simulation.worlds.worker_hosts import Host
 from proof.simulation.worlds.worker_load import Expected
 
-_ended = cache(EndedJob.from_bytes)  # there may be a thousand, at each look
+_ended = cache(EndedJob.from_bytes)  # each check may parse a thousand records
 
 
 class LogJudge:
-    """Looks at each transaction."""
+    """A checker that inspects each ZooKeeper transaction as it takes effect.
+
+    Attributes:
+        on_claim: Callbacks that get the task and the worker's name whenever a task is claimed.
+        releases: The number of releases among the workers. One release may plan a job again that another
+            has planned.
+        has_code: Says whether the named worker has a given version of a job's code.
+        violations: The violations found.
+        manifests: The manifest of every job recorded during the run, by job id.
+        decided: The decision on each upload, by job id.
+        ended: The ids of the jobs that have ended.
+    """
 
     def __init__(self, ensemble: SimulatedEnsemble, hosts: Sequence[Host], past: Sequence[str]) -> None:
-        """``past``: the ids of the jobs that had ended before, in their order."""
+        """Start listening. ``past`` has the ids of the jobs that ended before the run, oldest first."""
         self._ensemble, self._hosts = ensemble, hosts
-        self.on_claim: list[Callable[[str, str], object]] = []  # told of each: the task, and who has it
-        self.releases = 1  # among the workers: one may cut again what another has cut
-        self.has_code: Callable[[str, str], bool] = lambda name, code: True  # whether this worker has it
+        self.on_claim: list[Callable[[str, str], object]] = []
+        self.releases = 1
+        self.has_code: Callable[[str, str], bool] = lambda name, code: True
         self.violations: list[Violation] = []
-        self.manifests: dict[str, Manifest] = {}  # of every record that there ever was
+        self.manifests: dict[str, Manifest] = {}
         self._uploads: dict[str, Expected] = {}  # by name
         self.decided: dict[str, str] = {}
         self._digests: dict[str, str] = {}  # of committed and aborted payloads
         self._planned: set[str] = set()
         self._offered: set[str] = set()
-        self._told: set[str] = set()  # that their users were told to be stored
+        self._told: set[str] = set()  # the jobs that were acknowledged to their users
         self.ended, self._past = {*past}, past
-        self._always = self.ended & {*_children(ensemble.nodes, paths.ENDED)}  # listed
+        # the jobs that every list must include
+        self._always = self.ended & {*_children(ensemble.nodes, paths.ENDED)}
         ensemble.listeners.append(self._look)
 
     def expect(self, upload: Expected) -> None:
-        """It is about to be sent."""
+        """Register an upload that is about to be sent."""
         self._uploads[upload.name] = upload
 
     def _look(self, entry: LogEntry) -> None:
@@ -64,15 +77,16 @@ class LogJudge:
                 self._look_at_replica(parts[1], change.node.data)
 
     def _fenced(self, change: Change, session: int) -> None:
-        """The leader of the present epoch must have asked for it.
+        """Check that a write reserved for the master comes from the current epoch's primary.
 
-        Its seat may be gone, with its session. Then it goes on with the next one, until another takes over.
+        The primary's election znode may have expired with its session. The primary may then continue with
+        its next session until another worker takes over.
         """
         nodes = self._ensemble.nodes
         epoch = Epoch.from_znode(nodes[paths.EPOCH].data, nodes[paths.EPOCH].version)
         seat = nodes.get(paths.seat(epoch.primary_seat))
-        again = [host.session for host in self._hosts if host.name == epoch.primary]
-        if session not in (again if seat is None else [seat.owner]):
+        sessions = [host.session for host in self._hosts if host.name == epoch.primary]
+        if session not in (sessions if seat is None else [seat.owner]):
             self._say("the store listens to one master", f"{change.path} is another's than {epoch.primary}'s")
 
     def _look_at_job(self, change: Change, job_id: str, below: list[str]) -> None:
@@ -87,13 +101,13 @@ class LogJudge:
             case ["result"] if node is not None:
                 self._result(job_id, Result.from_bytes(node.data))
             case [phase, task, "lock"] if kind == "created" and node is not None:
-                for told in self.on_claim:
-                    told(f"{job_id}/{phase}/{task}", node.data.decode())
+                for callback in self.on_claim:
+                    callback(f"{job_id}/{phase}/{task}", node.data.decode())
             case [phase, task, "done"] if kind == "created" and node is not None:
                 self._done(job_id, f"{phase}/{task}", Done.from_bytes(node.data))
 
     def _recorded(self, job_id: str, manifest: Manifest) -> None:
-        twins = [one for one, known in self.manifests.items() if known.name == manifest.name]
+        twins = [other_id for other_id, known in self.manifests.items() if known.name == manifest.name]
         if set(twins) - {job_id}:
             self._say("one key is one job", f"{manifest.name} is recorded as {twins[0]} and as {job_id}")
         self.manifests[job_id] = manifest
@@ -105,33 +119,39 @@ class LogJudge:
         self._digests[job_id] = outcome.sha256
 
     def answered(self, job_id: str) -> None:
-        """A user is being told that it is stored."""
+        """Check that an upload is on two disks as it is acknowledged, unless its job has already ended."""
         self._told.add(job_id)
         if job_id not in self.ended:
             self._on_two_disks(job_id)
 
     def half_written(self, file: Path) -> None:
-        """Read it now, as anybody may who knows an upload's name."""
-        if file.suffix[1:] in {one.sha256 for one in self.manifests.values()} and not audit.is_whole(file):
+        """Check that a half-written ``file`` is not visible under an upload's final name."""
+        if file.suffix[1:] in {
+            manifest.sha256 for manifest in self.manifests.values()
+        } and not audit.is_whole(file):
             self._say("a file appears whole", f"{self._name(file.stem)} can be read while it is half written")
 
     def _on_two_disks(self, job_id: str) -> None:
-        """From the answer to the end of its job: until then the shared copy may need to be restored."""
+        """Check that two workers have an intact copy of an upload, and that none has a damaged copy.
+
+        This must hold from the acknowledgement until the job ends, because the shared copy may need to be
+        restored.
+        """
         manifest, digest = self.manifests.get(job_id), self._digests.get(job_id)
         names = f"copies/{job_id}.{digest}", f"uploads/{job_id}.{manifest and manifest.sha256}"
         copies = [[host.disk / name for name in names] for host in self._hosts]
-        whole = [all(map(audit.is_whole, files)) for files in copies if all(map(Path.exists, files))]
-        if sum(whole) < 2:
-            self._say("an acknowledged payload is on two disks", f"{self._name(job_id)} is on {sum(whole)}")
-        elif not all(whole):
+        intact = [all(map(audit.is_whole, files)) for files in copies if all(map(Path.exists, files))]
+        if sum(intact) < 2:
+            self._say("an acknowledged payload is on two disks", f"{self._name(job_id)} is on {sum(intact)}")
+        elif not all(intact):
             self._say("a worker keeps no damaged copy", f"one of {self._name(job_id)} is")
 
     def _plan(self, job_id: str, kind: str) -> None:
         name = self._name(job_id)
         if kind == "created" and self.decided.get(job_id) != "committed":
             self._say("a job begins when its upload is committed", f"{name} has begun before")
-        again = kind == "changed" and self.releases == 1 and job_id in self._offered
-        if again or (kind == "created" and job_id in self._planned):
+        replanned = kind == "changed" and self.releases == 1 and job_id in self._offered
+        if replanned or (kind == "created" and job_id in self._planned):
             self._say("a job is cut once", f"{name} was planned again")
         if kind == "deleted" and job_id not in self.ended:
             self._say("a plan stays until its job has ended", f"that of {name} is gone")
@@ -164,7 +184,7 @@ class LogJudge:
             )
 
     def _look_at_offer(self, job_id: str, data: bytes) -> None:
-        """A phase that maps with the reduced value is open only when it can be read with R replicas."""
+        """Check that a phase that needs the reduced value opens only after W replicas have that value."""
         self._offered.add(job_id)
         upload = self._upload(job_id)
         if upload is None or upload.reduced is None or Offer.from_bytes(data).phase == "gather":
@@ -193,68 +213,88 @@ class LogJudge:
         self.violations.append(Violation(promise, sentence))
 
     def of_list(self, listed: Sequence[str], ended: Collection[str] = ()) -> Iterator[Violation]:
-        """Each job that has ended is listed once, and those from before the run in their order."""
-        times = Counter(listed)
-        for one in sorted({*listed, *(ended or self._always)}):
-            if times[one] != 1:
-                yield Violation("a job that has ended is listed once", f"{self._name(one)} is not")
-        there = {*listed} & {*self._past}
-        if [one for one in listed if one in there] != [one for one in self._past[::-1] if one in there]:
+        """Yield the violations in a list of jobs: each ended job appears once, and old jobs are in order.
+
+        Args:
+            listed: The job ids that the master listed, newest first.
+            ended: The jobs that must be listed. The default is the retained jobs from before the run.
+        """
+        counts = Counter(listed)
+        for job_id in sorted({*listed, *(ended or self._always)}):
+            if counts[job_id] != 1:
+                yield Violation("a job that has ended is listed once", f"{self._name(job_id)} is not")
+        old_ids = {*listed} & {*self._past}
+        if [job_id for job_id in listed if job_id in old_ids] != [
+            job_id for job_id in self._past[::-1] if job_id in old_ids
+        ]:
             yield Violation("jobs are listed in the order of their ends", "those from before the run are not")
 
     # -- in the end --
 
     def unfinished(self) -> list[str]:
-        """Jobs that were committed, and have not ended."""
+        """Return the ids of the committed jobs that have not ended."""
         return sorted(
-            one for one, what in self.decided.items() if what == "committed" and one not in self.ended
+            job_id
+            for job_id, decision in self.decided.items()
+            if decision == "committed" and job_id not in self.ended
         )
 
 
 def of_users(uploads: Sequence[Expected], judge: LogJudge) -> Iterator[Violation]:
-    """What the users were told, against what there is."""
+    """Yield a violation for each response to a user that contradicts what really happened."""
     names = {manifest.name: job_id for job_id, manifest in judge.manifests.items()}
-    yield from audit.of_uploads(audit.Upload(one.name, one.job, one.ending, one.found) for one in uploads)
-    for one in uploads:
-        job_id = names.get(one.name, "".join(one.ids[:1]))
-        if others := {*one.ids} - {job_id}:
-            yield Violation("one key is one job", f"{one.name} is {job_id}, and was told {min(others)}")
-        if one.ending == "refused" and judge.decided.get(job_id) == "committed":
-            yield Violation("what is refused never happens", f"{one.name} was refused, and is committed")
+    yield from audit.of_uploads(
+        audit.Upload(upload.name, upload.job, upload.ending, upload.found) for upload in uploads
+    )
+    for upload in uploads:
+        job_id = names.get(upload.name, "".join(upload.ids[:1]))
+        if others := {*upload.ids} - {job_id}:
+            yield Violation("one key is one job", f"{upload.name} is {job_id}, and was told {min(others)}")
+        if upload.ending == "refused" and judge.decided.get(job_id) == "committed":
+            yield Violation("what is refused never happens", f"{upload.name} was refused, and is committed")
 
 
 def left_in_the_store(ensemble: SimulatedEnsemble, workers: int) -> dict[str, list[str]]:
+    """Return the znodes that should have been removed, by kind, in a cluster of ``workers`` workers."""
     return audit.left_in_the_store(partial(_children, ensemble.nodes), workers)
 
 
 def leftovers(ensemble: SimulatedEnsemble, root: Path, workers: int) -> dict[str, list[str]]:
-    """By kind: what has no reason to be there."""
+    """Return the znodes and files that should not exist, by kind.
+
+    Args:
+        ensemble: The simulated ZooKeeper servers.
+        root: The folder that contains the workers' disks and the shared volume.
+        workers: The number of workers.
+    """
     nodes = ensemble.nodes
-    open_ones, ended = _children(nodes, paths.JOBS), _children(nodes, paths.ENDED)
+    open_jobs, ended = _children(nodes, paths.JOBS), _children(nodes, paths.ENDED)
     files = sorted(f"{folder}/{name}" for folder, _, names in os.walk(root) for name in names)
-    ends = {one: _ended(nodes[paths.ended(one)].data) for one in ended}
+    ends = {entry: _ended(nodes[paths.ended(entry)].data) for entry in ended}
     results = [end.result for end in ends.values() if end.result]
-    results += [Result.from_bytes(nodes[path].data) for path in map(paths.result, open_ones) if path in nodes]
+    results += [Result.from_bytes(nodes[path].data) for path in map(paths.result, open_jobs) if path in nodes]
     named = {f"{root}/shared/results/{result.file}" for result in results}
     return {
         **left_in_the_store(ensemble, workers),
         "ends that aren't listed once, under a number of their own": _misplaced(nodes, ends),
         "results that no job names": [
-            one for one in files if "/results/" in one and one not in named and not _is_late(one, named)
+            entry
+            for entry in files
+            if "/results/" in entry and entry not in named and not _is_late(entry, named)
         ],
-        "files": [str(Path(name).relative_to(root)) for name in audit.leftover(files, open_ones + ended)],
+        "files": [str(Path(name).relative_to(root)) for name in audit.leftover(files, open_jobs + ended)],
     }
 
 
 def _is_late(file: str, named: Iterable[str]) -> bool:
-    """Written after its job's output: by a deposed master, whose files go when they are old."""
+    """Return whether a deposed master wrote ``file`` after the job's output. Such files expire later."""
     job = file.partition(".")[0]
-    its = [path for one in named if one.startswith(f"{job}.") and (path := Path(one)).exists()]
-    return any(Path(file).stat().st_mtime_ns > path.stat().st_mtime_ns for path in its)
+    outputs = [path for name in named if name.startswith(f"{job}.") and (path := Path(name)).exists()]
+    return any(Path(file).stat().st_mtime_ns > path.stat().st_mtime_ns for path in outputs)
 
 
 def _misplaced(nodes: Mapping[str, Any], ends: Mapping[str, EndedJob]) -> list[str]:
-    """Entries of the list of ends, as NUMBER~ID: those that lack a job, or are lacking, or share a number."""
+    """Return the history entries (NUMBER~ID) that have no job, are missing, or share a number."""
     pages = [f"{paths.HISTORY}/{page}" for page in _children(nodes, paths.HISTORY)]
     listed = [entry for page in pages for entry in _children(nodes, page)]
     numbers = Counter(entry.partition("~")[0] for entry in listed)
@@ -263,7 +303,7 @@ def _misplaced(nodes: Mapping[str, Any], ends: Mapping[str, EndedJob]) -> list[s
 
 
 def _is_the_masters(parts: list[str]) -> bool:
-    """Whether only the master makes or changes this znode."""
+    """Return whether only the master may create or change the znode with these path components."""
     if parts[0] == "jobs":
         return len(parts) == 2 or (len(parts) == 3 and parts[2] != "backup_ack")
     return parts[0] == "board" and len(parts) == 2

@@ -1,4 +1,7 @@
-"""What users do to the simulated workers: uploads with known results, and changes of the configuration."""
+"""This module has the clients of the simulated workers.
+
+They upload inputs whose results are known, and change the configuration.
+"""
 
 import io
 import json
@@ -20,42 +23,56 @@ from proof.simulation.simulated_stage import SimulatedStage
 from proof.simulation.worlds.worker_hosts import Host
 
 CHUNK_SIZES = (2, 3, 5, 8, 20)
-# A user's patience with one request, and with one upload, in seconds.
+# The choices for a user's request timeout, and the time limit for all attempts of one upload, in seconds.
 _REQUEST_S = (0.3, 2.0, 8.0, 15.0)
 _UPLOAD_S = 40.0
 _BREATH_S = (0.1, 1.0)
 _THINK_S = ((0.0, 0.5), (0.5, 3.0), (2.0, 10.0))
 _STUBBORN = 0.8
-# How often a user sends an upload again that is stored already.
+# The probability that a user sends an earlier upload again.
 _SENDS_AGAIN = 0.3
 _STEP_S = 5.0
-# Why an upload is refused, by words of the answer.
+# The reasons for refusing an upload, each with the words that identify it in the response.
 _REASONS = {"Aborted": b"aborted", "NoBackup": b"no backup", "TooFewNodes": b"alive", "NotMaster": b"master"}
 
 
 @dataclass(eq=False)
 class Expected:
-    """One upload: what is sent, what must come of it, and what did."""
+    """One upload, with its expected result and its observed outcome.
 
-    name: str  # the file's, which no other upload has
+    Attributes:
+        name: The file name, which is unique.
+        job: The name of the job to run.
+        data: The input.
+        right: The correct result, or None if the job must fail.
+        reduced: The correct reduced value, or None if it is not checked.
+        key: The idempotency key.
+        ids: The job ids that the user has received.
+        ending: The upload's outcome, as the user knows it.
+        found: What the user found when asking for the result.
+        told: The body of the last response to the upload.
+    """
+
+    name: str
     job: str
     data: bytes
-    right: bytes | None  # its result; None where its job has to fail
-    reduced: bytes | None  # the reduced value that its job must have; None where any bytes will do
+    right: bytes | None
+    reduced: bytes | None
     key: str
-    ids: list[str] = field(default_factory=list)  # those that its user was told
+    ids: list[str] = field(default_factory=list)
     ending: Ending = "in doubt"
     found: Found = "unseen"
-    told: bytes = b""  # the last answer
+    told: bytes = b""
 
     def is_right(self, result: bytes) -> bool:
+        """Return whether ``result`` is the correct output of this upload's job."""
         if self.job == "wordcount" and self.right is not None:
             return bool(json.loads(result)["words"] == json.loads(self.right))
         return result == self.right
 
 
 def drawn(name: str, choose: random.Random) -> Expected:
-    """An input, and its result by another hand than the job's."""
+    """Return a random upload called ``name``. Its expected result is computed without running the job."""
     key = name if choose.random() < 0.7 else f"{choose.getrandbits(128):032x}"
     if choose.random() < 0.5:
         lines = [
@@ -70,7 +87,7 @@ def drawn(name: str, choose: random.Random) -> Expected:
 
 
 class MasterService:
-    """All workers, as a user knows them: one of them is the master, and each says whether it is."""
+    """A client that finds the master by trying the workers in turn. Other workers respond with 403."""
 
     def __init__(self, hosts: Sequence[Host]) -> None:
         self._hosts = hosts
@@ -79,13 +96,22 @@ class MasterService:
     def ask(
         self, method: str, path: str, patience_s: float, file: Any = None, **more: Any
     ) -> tuple[Answer | None, bool]:
-        """The master's answer, or the last worker's; and whether anybody may have acted on it unheard.
+        """Send a request to each worker in turn, starting with the presumed master, until one accepts it.
 
-        ``file``: to upload; its name, its bytes and the job.
+        Args:
+            method: The HTTP method.
+            path: The URL's path and query.
+            patience_s: The timeout for each worker.
+            file: An upload, as (file name, bytes, job name).
+            **more: Further arguments for :meth:`Host.ask`.
+
+        Returns:
+            The master's response, or else the last worker's. Also whether any worker timed out, and so may
+                have acted on the request without responding.
         """
         unknown, answer = False, None
         for _ in self._hosts:
-            if file is not None:  # anew, since it is read by whoever it is sent to
+            if file is not None:  # each worker consumes the stream, so create a new one
                 more["data"] = {"job": file[2], "image": (io.BytesIO(file[1]), file[0])}
             answer = self._hosts[self._guess].ask(method, path, patience_s, **more)
             if answer is not None and answer.status not in (0, 403):
@@ -96,10 +122,14 @@ class MasterService:
 
 
 class Uploader:
-    """Uploads, insists, and asks for results."""
+    """A user who uploads inputs, retries uploads, and checks the results.
+
+    Attributes:
+        uploads: The user's uploads so far.
+    """
 
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], name: str, judge: Any) -> None:
-        """``judge``: told of every upload before it is sent, and of every list of jobs."""
+        """Create the user ``name``. ``judge`` gets each upload before it is sent, and each list of jobs."""
         self._judge = judge
         self._recorder = stage.recorder
         self._cluster = MasterService(hosts)
@@ -110,6 +140,7 @@ class Uploader:
         self.uploads: list[Expected] = []
 
     def act(self, uploads: int) -> None:
+        """Make ``uploads`` uploads. After each, check an earlier result and the list of jobs."""
         for number in range(1, uploads + 1):
             upload = drawn(f"{self._name}-{number}", self._choose)
             self.uploads.append(upload)
@@ -117,7 +148,7 @@ class Uploader:
             self._record(upload)
             eventlet.sleep(self._choose.uniform(*self._think_s))
             if self._choose.random() < _SENDS_AGAIN:
-                self._again([one for one in self.uploads if one.ending != "refused"])
+                self._again([earlier for earlier in self.uploads if earlier.ending != "refused"])
             self.look(self._choose.choice(self.uploads))
             if listed := self.listed():
                 self._judge.violations += self._judge.of_list(listed)
@@ -145,7 +176,7 @@ class Uploader:
         return answer, unheard
 
     def _again(self, uploads: Sequence[Expected]) -> None:
-        """Send one of them again: an answer that it is stored counts, whenever it comes."""
+        """Send one of ``uploads`` again. A response that it is stored counts, however late it comes."""
         if not uploads:
             return
         upload = self._choose.choice(uploads)
@@ -156,7 +187,11 @@ class Uploader:
     # -- results --
 
     def look(self, upload: Expected) -> bool:
-        """Ask for what came of an upload that was told to be stored; whether that is known now."""
+        """Fetch and record the state of an acknowledged upload's job.
+
+        Returns:
+            False if the cluster gave no usable response, so that the caller should ask again. Otherwise True.
+        """
         if not upload.ids or upload.found in ("wrong", "failed"):
             return True
         pending = self._recorder.invoke(self._name, "read", upload.name)
@@ -164,29 +199,29 @@ class Uploader:
         if found is None:
             pending.unknown()
             return False
-        as_it_has_to = found == "right" or (found == "failed" and upload.right is None)
-        pending.ok(upload.name if as_it_has_to else found)
-        upload.found = "right" if as_it_has_to else "wrong" if found == "unknown" else found
+        as_expected = found == "right" or (found == "failed" and upload.right is None)
+        pending.ok(upload.name if as_expected else found)
+        upload.found = "right" if as_expected else "wrong" if found == "unknown" else found
         return True
 
     def _get(self, path: str) -> Answer | None:
         return self._cluster.ask("GET", path, _STEP_S)[0]
 
     def listed(self) -> list[str]:
-        """The ids in the list of jobs, page after page; none where somebody doesn't answer."""
+        """Return the job ids on all pages of the list of jobs, or an empty list if a request fails."""
         found, path = list[str](), "/jobs"
         while (answer := self._get(path)) is not None and answer.status == 200:
             page = [job["id"] for job in answer.json]
-            again = not {*found}.isdisjoint(page)  # that would never end
+            repeats = not {*found}.isdisjoint(page)  # repeated pages would never end
             found += page
-            if len(page) < LISTED or again:
+            if len(page) < LISTED or repeats:
                 return found
             path = f"/jobs?before={page[-1]}"
         return []
 
 
 class Publisher:
-    """Changes chunk_size now and then, until it is told to stop."""
+    """A client that publishes each of ``CHUNK_SIZES`` once, in random order, the first on creation."""
 
     def __init__(self, stage: SimulatedStage) -> None:
         self._recorder = stage.recorder
@@ -197,11 +232,14 @@ class Publisher:
         self.publish(self._left.pop())
 
     def act(self) -> None:
+        """Publish the remaining chunk sizes, with random pauses."""
         while self._left:
             eventlet.sleep(self._choose.uniform(0.5, 8.0))
             self.publish(self._left.pop())
 
     def publish(self, chunk_size: int) -> None:
+        """Try once to publish ``chunk_size``, and record the outcome."""
+
         def published() -> tuple[int, str]:
             return publish(self._client, {"chunk_size": chunk_size}, timeout_s=_STEP_S).mzxid, ""
 

@@ -1,6 +1,7 @@
-"""Who harms the simulated workers: faults at any time, and schedules that random faults hardly draw.
+"""This module injects faults into the simulated workers.
 
-Each of those waits for its moment, and strikes whom it concerns.
+It combines random faults with ambushes. An ambush is a targeted schedule that random faults rarely
+produce. It waits for a particular event, and then strikes the worker involved.
 """
 
 from collections.abc import Callable, Sequence
@@ -19,33 +20,39 @@ from lab.simulated.replicated_log import LogEntry
 from proof.simulation.simulated_stage import Nemesis, SimulatedStage, harm_servers
 from proof.simulation.worlds.worker_hosts import Host
 
-# Each kind strikes so often in one seed, at most. Their numbers begin where no other nemesis has any.
+# The most strikes of each ambush in one run. Each ambush has its own range of fault numbers.
 _AT_MOST = 3
-# One claim in so many is outlived. Its claimant hears of it after some milliseconds, and computes for as long
-# or longer. It stands still for so long after its session's end; the next one after the first goes on.
+# For StaleClaims: the probability of a strike at a claim. The pause begins after _HEARD_S, when the claimant
+# has heard of its claim and is still computing. It lasts until _LATE_S after the session has ended. _NEXT_S
+# is how long the next claimant stays paused before, and again after, the first one resumes.
 _OUTLIVED = 0.5
 _HEARD_S = (0.002, 0.03)
 _LATE_S = (0.5, 4.0)
 _NEXT_S = (0.5, 6.0)
-# One task in so many kills its worker, within so many seconds after it was computed; and one end of a job in
-# so many kills its master, within the time that cleaning up takes.
+# For Deaths: the probability that a worker is killed after computing a task, and the delay in seconds. Then
+# the same for a master after a job has ended, where the delay is about as long as the clean-up.
 _KILLS, _TOLD_S = 0.15, (0.0, 0.02)
 _KILLS_THE_MASTER, _CLEANED_S = 0.3, (0.0, 0.05)
-# So many new masters of all look late. One leads after so long, at most, and looks for open jobs within some
-# milliseconds; where its connection breaks, again half a second later, give or take a quarter.
+# For LateLooks: the probability of a strike at a takeover. A new master takes over within _LEADS_S, and scans
+# for open jobs within _LOOKS_S. If its connection breaks, it scans again after half a second, plus or minus a
+# quarter of that.
 _LATE = 0.7
 _LEADS_S, _LOOKS_S, _AGAIN_S = 10.0, (0.0, 0.01), 0.625
 _TICK_S = 0.001
-# One claim in so many costs its claimant the session, or the life.
+# The probability that a claimant loses its session (Renewals) or is killed (LoneDeaths).
 _STRUCK = 0.3
-# Who is away for so many times a session's time has been missed, and replaced.
+# A worker that is down for this many session timeouts has been noticed and replaced.
 _REPLACED = (3.0, 6.0)
 
 
 class WorkerAmbush:
-    """What all have in common."""
+    """The base class of the ambushes on workers.
 
-    first: int  # number of its first order
+    Attributes:
+        first: The fault number of the first strike.
+    """
+
+    first: int
 
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host]) -> None:
         self._stage, self._hosts = stage, {host.name: host for host in hosts}
@@ -53,7 +60,7 @@ class WorkerAmbush:
         self._next, self._end, self._over = self.first, self.first + _AT_MOST, False
 
     def _strikes(self, how_often: float = 1.0) -> bool:
-        """Whether it does now: not always, not too often, and not what shrinking has left out."""
+        """Decide whether to strike now, by the probability ``how_often``, the limit and the script."""
         if self._over or self._next == self._end or self._choose.random() > how_often:
             return False
         number, self._next = self._next, self._next + 1
@@ -62,17 +69,17 @@ class WorkerAmbush:
         return self._stage.script.happens(number)
 
     def claimed(self, task: str, name: str) -> None:
-        """A task's claim has taken effect; called by the hub."""
+        """React to the worker ``name`` having claimed ``task``. The hub calls this, so it must not block."""
 
     def _kill(self, host: Host, sessions: tuple[float, float] = (0.0, 2.0)) -> None:
-        """It is back after so many times a session's time."""
+        """Kill a worker, and restart it after a number of session timeouts in the range ``sessions``."""
         if not host.process.is_dead and not self._over:
             self._stage.harmed(Fault.CRASH, host.name)
             host.crash()
             eventlet.spawn_after(self._choose.uniform(*sessions) * self._stage.session_s, host.start)
 
     def stop(self) -> None:
-        """Strike no more, and heal everybody."""
+        """Stop striking, and resume or restart every worker."""
         self._over = True
         for host in self._hosts.values():
             host.go_on()
@@ -80,9 +87,10 @@ class WorkerAmbush:
 
 
 class StaleClaims(WorkerAmbush):
-    """A task's claimant stands still beyond its session, and the next one as well: then the first goes on.
+    """An ambush that pauses a claimant until its session expires, and resumes it during the next claim.
 
-    It has been fenced off: its token, the version of the task's znode when it claimed it, is old.
+    The next claimant is paused as well. The first claimant must be fenced off, because its fencing token
+    is stale. The token is the version of the task's znode at the time of the claim.
     """
 
     first = 20_000
@@ -92,6 +100,7 @@ class StaleClaims(WorkerAmbush):
         self._paused: dict[str, Host] = {}  # task -> its first claimant
 
     def claimed(self, task: str, name: str) -> None:
+        """Sometimes pause a task's first claimant. At the next claim, pause that one and resume the first."""
         host = self._hosts.get(name)
         first = self._paused.get(task)
         if host is None or host.process.is_dead or host.process.is_held:
@@ -106,7 +115,7 @@ class StaleClaims(WorkerAmbush):
             self._pause(host, 4 * self._stage.session_s + self._choose.uniform(*_LATE_S))
 
     def _pause(self, host: Host, for_s: float) -> None:
-        """A little later: who has not heard that the task is its own claims it again, and is right."""
+        """Pause ``host`` a little later. A worker that had not heard of its claim would rightly retry it."""
         eventlet.spawn_after(self._choose.uniform(*_HEARD_S), self._stand_still, host, for_s)
 
     def _stand_still(self, host: Host, for_s: float) -> None:
@@ -120,14 +129,15 @@ class StaleClaims(WorkerAmbush):
         host.go_on()
 
     def stop(self) -> None:
+        """Stop striking, and resume the paused claimants."""
         super().stop()
         self._paused.clear()
 
 
 class Deaths(WorkerAmbush):
-    """A worker dies when it has computed a task, before that is told or when it just has been.
+    """An ambush that kills a worker after it has computed a task, just before or after it reports that.
 
-    Or the master does when a job has ended, while it cleans up: the next one has to go on with that.
+    It also kills the master during the clean-up of an ended job, which the next master must then finish.
     """
 
     first = 40_000
@@ -140,8 +150,8 @@ class Deaths(WorkerAmbush):
 
     def _mapped(self) -> None:
         if self._strikes(_KILLS):
-            acts = hubs.get_hub().acting
-            self._dies(next(host for host in self._hosts.values() if host.process is acts), _TOLD_S)
+            process = hubs.get_hub().acting
+            self._dies(next(host for host in self._hosts.values() if host.process is process), _TOLD_S)
 
     def _heard(self, entry: LogEntry) -> None:
         for change in entry.changes:
@@ -157,17 +167,21 @@ class Deaths(WorkerAmbush):
 
 
 class LoneDeaths(WorkerAmbush):
-    """A claimant dies and stays away, while nothing else fails: the others have no excuse."""
+    """An ambush that kills a claimant for a long time while nothing else fails.
+
+    The other workers then have no excuse for leaving the task idle.
+    """
 
     first = 80_000
 
     def claimed(self, task: str, name: str) -> None:
+        """Sometimes kill the claimant, unless it is the master."""
         if not self._hosts[name].leads and self._strikes(_STRUCK):
             eventlet.spawn(self._kill, self._hosts[name], _REPLACED)
 
 
 class Renewals(WorkerAmbush):
-    """A claimant's session ends, and it goes on with the next one. Then a claim of that one gets no reply."""
+    """An ambush that expires a claimant's session, and drops the reply to a claim in its next session."""
 
     first = 70_000
 
@@ -176,6 +190,7 @@ class Renewals(WorkerAmbush):
         self._renewed: set[str] = set()
 
     def claimed(self, task: str, name: str) -> None:
+        """Break the connection of a claimant with a renewed session, or sometimes expire a session."""
         host = self._hosts[name]
         if name in self._renewed and not self._over:
             self._renewed.remove(name)
@@ -188,10 +203,10 @@ class Renewals(WorkerAmbush):
 
 
 class LateLooks(WorkerAmbush):
-    """A new master looks for open jobs while an upload of its own is undecided.
+    """An ambush that makes a new master scan for open jobs while one of its own uploads is undecided.
 
-    Its connection breaks as it begins to look, so it looks again a little later. If it takes an upload until
-    then, the backup stands still in the middle of that.
+    The master's connection breaks as the scan begins, so the master scans again a little later. If it
+    accepts an upload in the meantime, the backup is paused in the middle of that transaction.
     """
 
     first = 50_000
@@ -225,14 +240,14 @@ class LateLooks(WorkerAmbush):
             eventlet.spawn_after(_AGAIN_S, backup.go_on)
 
 
-# One claim in so many is the last that three of five workers see for ten minutes.
+# The probability that, at a claim, three of the five workers go down for ten minutes.
 _LEAVE, _AWAY, _AWAY_S = 0.1, 3, 600.0
 
 
 class Absence(WorkerAmbush):
-    """More workers are away than a quorum can do without, once, while a job has tasks in hand.
+    """An ambush that takes down more workers than a quorum can tolerate, once, while a job is running.
 
-    Nobody brings them back before their time, and the nemesis ends no earlier.
+    Nothing restarts those workers early, and :meth:`stop` waits until their downtime is over.
     """
 
     first = 60_000
@@ -243,6 +258,7 @@ class Absence(WorkerAmbush):
         self._left_s = 0.0
 
     def claimed(self, task: str, name: str) -> None:
+        """Sometimes take three workers down, unless that has already happened."""
         if not self._away and self._strikes(_LEAVE):
             self._away, self._left_s = self._choose.sample([*self._hosts.values()], _AWAY), now_s()
             eventlet.spawn(self._leave)
@@ -254,6 +270,7 @@ class Absence(WorkerAmbush):
             host.is_away = True
 
     def stop(self) -> None:
+        """Wait until the downtime is over, and then restart the workers."""
         if self._away:
             eventlet.sleep(max(0.0, self._left_s + _AWAY_S - now_s()))
         for host in self._away:
@@ -261,15 +278,16 @@ class Absence(WorkerAmbush):
         super().stop()
 
 
-# So many seconds after the claim.
+# The time from a claim until a file is damaged, in seconds.
 _LATER_S = (0.0, 2.0)
 
 
 class Damage(WorkerAmbush):
-    """A file of a running job is lost, cut short, or has another byte: at any time after a claim.
+    """An ambush that deletes, truncates or corrupts a file of a running job, some time after a claim.
 
-    Of what tasks read and what they have made, and the shared copies of uploads. With such a copy the backup
-    may die, or both who have another. Or the shared volume's power fails.
+    It targets the tasks' inputs and outputs, and the shared copies of uploads. When it damages a shared
+    copy, it may also kill the backup, or both the backup and the primary, which hold the other copies.
+    Alternatively, it cuts the power of the shared volume.
     """
 
     first = 30_000
@@ -279,6 +297,7 @@ class Damage(WorkerAmbush):
         self._shared = shared
 
     def claimed(self, task: str, name: str) -> None:
+        """Schedule a strike after half of all claims."""
         if self._choose.random() < 0.5:
             eventlet.spawn_after(self._choose.uniform(*_LATER_S), self._strike)
 
@@ -289,14 +308,14 @@ class Damage(WorkerAmbush):
         if not files or not self._strikes():
             return
         victim = self._choose.choice(files)
-        way = self._choose.choice((0, 1, 2, 2, 2, 3) if victim in uploads else range(4))  # 2: its size fits
+        kind = self._choose.choice((0, 1, 2, 2, 2, 3) if victim in uploads else range(4))  # 2 keeps the size
         data = bytearray(victim.read_bytes())
-        self._stage.harmed("damage", ("lose", "cut short", "flip", "power")[way])
-        if way == 0:
+        self._stage.harmed("damage", ("lose", "cut short", "flip", "power")[kind])
+        if kind == 0:
             victim.unlink()
-        elif way == 1:
+        elif kind == 1:
             victim.write_bytes(data[:-1])
-        elif way == 3:
+        elif kind == 3:
             next(iter(self._hosts.values())).forget(self._shared)
         else:
             data[self._choose.randrange(len(data))] ^= 1
@@ -309,18 +328,22 @@ class Damage(WorkerAmbush):
 _FAULTS = (Fault.CUT, Fault.SLOW, Fault.CRASH, Fault.PAUSE, Fault.OUTAGE)
 _MOMENTS = (Moment.CLAIMED, *OF_A_TRANSACTION)
 _REST_S = ((0.05, 1.0), (0.3, 4.0), (2.0, 10.0))
-# From less than a message takes to longer than a session, or than a primary waits for its backup.
+# A fault lasts from less than a message's delay to more than a session timeout or an ACK timeout.
 _LASTING_S = ((0.003, 15.0), (0.2, 15.0), (3.0, 25.0))
-# How often, of all seeds: servers are harmed; each of these ambushes lies in wait; nobody is harmed but
-# files; and nothing but claimants.
+# The probabilities that a run has server faults, and that it has each of these ambushes. A calm run only
+# damages files and slows links. A lone run only has LoneDeaths.
 _SERVERS, _STALE, _DAMAGE, _DEATHS, _RENEWALS, _ABSENCE = 0.4, 0.5, 0.2, 0.3, 0.3, 0.2
 _CALM, _LONE = 0.1, 0.1
-# How often a worker that takes a seat gets no reply.
+# The probability that a worker loses the reply when it creates its election znode.
 _LOST = 0.3
 
 
 class WorkerNemesis:
-    """All of them."""
+    """All fault injectors of one run, as chosen by the seed. They start when this object is created.
+
+    Attributes:
+        all: The nemeses and ambushes, in the order in which they are stopped.
+    """
 
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], shared: Path) -> None:
         choose = stage.chance("nemesis")
@@ -366,12 +389,13 @@ class WorkerNemesis:
         return host.line.harm(fault, delay_s, self._choose)
 
     def stop(self) -> None:
-        for one in self.all:
-            one.stop()
+        """Stop all fault injectors, and heal their faults."""
+        for injector in self.all:
+            injector.stop()
 
 
 def _lose_replies_of_seats(stage: SimulatedStage, hosts: Sequence[Host], choose: Any) -> None:
-    """Now and then a worker that takes a seat loses its connection before it hears of that."""
+    """Sometimes break a worker's connection before it learns that its election znode was created."""
 
     def heard(entry: LogEntry) -> None:
         for change in entry.changes:

@@ -1,4 +1,7 @@
-"""What the simulated workers owe while they can: to take an upload, and to take up a dead worker's task."""
+"""This module checks the availability of the simulated workers.
+
+Whenever they can, the workers must accept uploads and take over the tasks of a dead worker.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -16,34 +19,51 @@ from proof.chaos.audit import Violation
 from proof.simulation.simulated_stage import LOOK, SimulatedStage
 from proof.simulation.worlds.worker_hosts import Host
 
-# Exchanges from the master's knowing of a death to the next claim. It gathers and offers in four, and may be
-# at that already; a worker looks, learns, reads and claims. And one for each task that it tries before.
+# The exchanges from the master learning of a death until the next claim. The master gathers and offers tasks
+# in four exchanges, and may have an earlier round in progress. A worker then looks at the board, learns of
+# the offer, reads the task and claims it. Each task that it tries first adds one exchange.
 _CLAIM = 12
-# In seconds: a worker without a share waits for the others; and the master's safety net, at the latest.
+# In seconds: how long a worker without a share of the tasks waits for the others, and the longest time until
+# the master's periodic check.
 _SPARE_S, _SAFETY_NET_S = 0.25, 12.5
 
 
 class WorkerService:
-    """Hears of refused uploads, and the store's log."""
+    """The availability checker, which observes refused uploads and ZooKeeper's transaction log.
+
+    Attributes:
+        violations: The cases in which a dead worker's task was left idle.
+    """
 
     def __init__(self, stage: SimulatedStage, hosts: Sequence[Host], min_nodes: int) -> None:
         self._stage, self._hosts, self._min_nodes = stage, hosts, min_nodes
-        self._holders: dict[str, str] = {}  # by lock
-        self._in_hand: Counter[tuple[str, str]] = Counter()  # by job and worker; lost ones, too: it may go on
-        self._stirred_s: dict[str, float] = {}  # by job: when a task of it was last claimed or done
-        self._offered_by: dict[str, int] = {}  # by job: the session
+        self._holders: dict[str, str] = {}  # the worker that holds each lock
+        # The claimed tasks by job and worker. Lost claims count too, because the worker may still be
+        # computing.
+        self._in_hand: Counter[tuple[str, str]] = Counter()
+        self._stirred_s: dict[str, float] = {}  # by job: when a task was last claimed or finished
+        self._offered_by: dict[str, int] = {}  # by job: the session that offered it
         self.violations: list[Violation] = []
 
     def refused(self, host: Host, began_s: float, told: Mapping[str, object]) -> None:
-        """A master that knows of its backup and of enough workers turns none away. (Aborts: ``pair``.)"""
+        """Record a violation if a master that knew of its backup and enough workers refused an upload.
+
+        Aborted uploads are not checked here, because the ``pair`` workload checks aborts.
+
+        Args:
+            host: The worker that refused.
+            began_s: The time at which the request arrived.
+            told: The JSON body of the response.
+        """
         stage, nodes = self._stage, self._stage.ensemble.nodes
-        came_ms = (nodes[paths.node(name)].ctime_ms for name in nodes[paths.NODES].children)
-        known = sum(stage.moment_s(one) < began_s - LOOK * stage.exchange_s for one in came_ms)
+        joined_ms = (nodes[paths.node(name)].ctime_ms for name in nodes[paths.NODES].children)
+        known = sum(stage.moment_s(time_ms) < began_s - LOOK * stage.exchange_s for time_ms in joined_ms)
         is_ready = known >= self._min_nodes and host.life and stage.has_a_backup(host.life.client, began_s)
         if is_ready and not told.get("aborted"):
             stage.needless(told["error"], began_s, f"{known} workers lived, and one backed it up")
 
     def heard(self, entry: LogEntry) -> None:
+        """Track the offers and claims in a log entry, and follow each task whose claimant's session ended."""
         for change in entry.changes:
             match change.path.split("/")[1:]:
                 case ["board", job_id]:
@@ -53,7 +73,7 @@ class WorkerService:
                     if change.kind == "created" and change.node is not None:
                         self._holders[change.path] = change.node.data.decode()
                         self._in_hand[job_id, self._holders[change.path]] += 1
-                    elif entry.ended:  # it goes with its session
+                    elif entry.ended:  # the lock was deleted with its session
                         with acting(None):
                             eventlet.spawn(self._follow, job_id, change.path, entry)
                     else:  # done, or given back
@@ -61,9 +81,10 @@ class WorkerService:
 
     @judging()
     def _follow(self, job_id: str, lock: str, death: LogEntry) -> None:
-        """While its task is open, the job isn't silent for longer than a quick master and a free worker need.
+        """Check that a job with a lost task is idle no longer than a healthy master and a free worker need.
 
-        A worker that is back before the master has looked was never gone: then the safety net has to do.
+        If the dead worker is back before the master notices, the master never misses it. The limit then
+        includes the master's periodic check.
         """
         stage, nodes, lost_s = self._stage, self._stage.ensemble.nodes, now_s()
         task, node = lock.removesuffix("/lock"), paths.node(self._holders[lock])
@@ -72,20 +93,23 @@ class WorkerService:
         eventlet.sleep(LOOK * stage.exchange_s)
         is_missed = node not in nodes and any(change.path == node for change in death.changes)
         while (offer := self._offer_of(job_id, task, lost)) is not None:
-            stirred_s = self._stirred_s[job_id]
+            active_s = self._stirred_s[job_id]
             bound_s = (_CLAIM + len(offer.left)) * stage.exchange_s + _SPARE_S
             eventlet.sleep(bound_s if is_missed else bound_s + _SAFETY_NET_S)
-            if self._stirred_s[job_id] == stirred_s and self._offer_of(job_id, task, lost):
-                quick = [host for host, life in lives if stage.is_quick(life.client, lost_s)]
-                quick = [host for host in quick if not host.process.is_dead]
-                free = [host.name for host in quick if not self._in_hand[job_id, host.name]]
-                if free and any(host.leads and host.session == master for host in quick):
+            if self._stirred_s[job_id] == active_s and self._offer_of(job_id, task, lost):
+                healthy = [host for host, life in lives if stage.is_quick(life.client, lost_s)]
+                healthy = [host for host in healthy if not host.process.is_dead]
+                free = [host.name for host in healthy if not self._in_hand[job_id, host.name]]
+                if free and any(host.leads and host.session == master for host in healthy):
                     idle = f"{task} is open from {lost_s:.3f} to {now_s():.3f} s, and {free[0]} is free"
                     self.violations.append(Violation("a dead worker's task is taken up", idle))
                 return
 
     def _offer_of(self, job_id: str, task: str, lost: Node | None) -> Offer | None:
-        """Its job's, while it is untouched, doesn't rest, and needs no quorum: as in the first phase."""
+        """Return the job's offer if ``task`` is untouched, has no back-off, and needs no quorum.
+
+        Only tasks of the first phase are sure to need no quorum.
+        """
         found, offered = map(self._stage.ensemble.nodes.get, (task, paths.board(job_id)))
         if not (found and offered) or found is not lost or found.children:
             return None

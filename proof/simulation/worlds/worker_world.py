@@ -1,8 +1,12 @@
-"""Five workers with all that they do: uploads, jobs, tasks, slots, a quorum object, a shared volume.
+"""The ``worker`` workload simulates the whole MapReduce cluster of five workers.
 
-The workers are ``app``'s own, with their web site, each in a process that can be cut off, slowed, stopped and
-killed. Users upload texts and jobs of two phases under a key, and send them again when in doubt; chunk_size
-changes meanwhile. In the end all is healed, every job ends, and everything that chaos audits is audited.
+It covers uploads, jobs, tasks, replica slots, quorum objects and the shared volume. The workers run the
+real code of ``app``, including the web application. Each runs in a process that can be partitioned,
+slowed, paused and killed.
+
+Users upload texts and inputs for a two-phase job under an idempotency key, and retry when in doubt.
+Meanwhile chunk_size changes. At the end all faults are healed, every job must end, and the run gets the
+same audit as a chaos test.
 """
 
 import gc
@@ -40,14 +44,19 @@ from proof.simulation.worlds.worker_load import Expected, Publisher, Uploader
 from proof.simulation.worlds.worker_nemesis import WorkerAmbush, WorkerNemesis
 from proof.simulation.worlds.worker_service import WorkerService
 
-# (release, how many, how many of these ended longer ago than records stay). At the first or second end of the
-# run there is a look at what may be forgotten: nothing, not yet the whole first page, or that alone.
+# The jobs that ended before the run, as (release, number of jobs, number past their retention time). The
+# run's first or second finished job starts a retention sweep. That sweep finds nothing to delete, less than
+# the whole first page, or exactly that page.
 _PAST = [("10.0", 0, 0)] * 15 + [("10.0", 100, 0), *(("10.1", 1200, old) for old in (0, 150, 1000, 1000))]
 _OLD_S, _YOUNG_S = 100_000, 3_000
 
 
 def found(stage: SimulatedStage, shared: Path) -> list[Expected]:
-    """Them all, in the order of their ends; without an id where they may be forgotten."""
+    """Fill ZooKeeper and the volume ``shared`` with jobs that an earlier release has finished.
+
+    Returns:
+        The jobs in the order in which they ended. A job that the workers may delete has no id.
+    """
     choose, nodes, past = stage.chance("before"), tree.empty(), list[Expected]()
     release, count, old = choose.choice(_PAST)
     records = json.loads(Path(__file__).with_name("released.json").read_text(encoding="utf-8"))[release]
@@ -62,13 +71,13 @@ def found(stage: SimulatedStage, shared: Path) -> list[Expected]:
     (shared / "results").mkdir()
     for number in range(count - choose.randint(0, 1)):
         job_id, name = str(uuid.uuid4()), f"old-{number}"
-        one = {"id": job_id, "name": name, "number": number, "page": number // PAGE}
+        fields = {"id": job_id, "name": name, "number": number, "page": number // PAGE}
         ids = [] if number < PAGE < old else [job_id]
         past.append(Expected(name, "past", b"", job_id.encode(), None, "", ids, "stored"))
         if number >= old:
             (shared / "results" / f"{job_id}.2.1.json").write_text(job_id)
         for path, data in records.items():
-            add(path % one, data % one)
+            add(path % fields, data % fields)
     for file in (*(shared / "results").iterdir(), shared / "results"):
         fsync(file)
     if past:
@@ -79,15 +88,25 @@ def found(stage: SimulatedStage, shared: Path) -> list[Expected]:
 WORKERS = 5
 UPLOADS = 6
 _MIN_NODES = (1, 3, 5)
-# For so long the nemesis goes on when everything was uploaded, at most, in virtual seconds.
+# The longest time that faults continue after the last upload, in virtual seconds.
 _GOES_ON_S = 20.0
-# Virtual seconds until all is whole again, until all jobs have ended, and until nothing is left that should
-# go. Workers sweep their disks once in a minute, give or take a quarter.
+# Time limits in virtual seconds: for the cluster to be healthy, for all jobs to end, and for clean-up. The
+# last value is the polling interval. Workers sweep their disks every 45 to 75 seconds.
 _WHOLE_S, _END_S, _CLEAN_S, _LOOK_S = 120.0, 300.0, 200.0, 4.0
 
 
 class World:
-    """Five workers, brought up until all is whole, and who uses them."""
+    """Five workers and their clients. The constructor starts the workers and waits until they are healthy.
+
+    Attributes:
+        stage: The run's harness.
+        root: The folder that contains the workers' disks and the shared volume.
+        hosts: The workers.
+        judge: The safety checker.
+        service: The availability checker.
+        users: The clients that upload.
+        publisher: The client that changes chunk_size.
+    """
 
     def __init__(self, stage: SimulatedStage, root: Path) -> None:
         self.stage, self.root = stage, root
@@ -96,7 +115,7 @@ class World:
         (root / "shared").mkdir()
         self.hosts = [Host(stage, number, root, min_nodes) for number in range(1, WORKERS + 1)]
         past = found(stage, root / "shared")
-        self.judge = LogJudge(stage.ensemble, self.hosts, [one for upload in past for one in upload.ids])
+        self.judge = LogJudge(stage.ensemble, self.hosts, [job_id for job in past for job_id in job.ids])
         self.judge.on_claim.append(self._claimed)
         self.service = WorkerService(stage, self.hosts, min_nodes)
         for host in self.hosts:
@@ -104,7 +123,7 @@ class World:
             host.start()
         until(partial(_is_whole, stage), _WHOLE_S, 1.0)
         count = stage.at_most(choose.randint(1, 3), stage.script.clients)
-        self.users = [Uploader(stage, self.hosts, f"user{one}", self.judge) for one in range(1, count + 1)]
+        self.users = [Uploader(stage, self.hosts, f"user{i}", self.judge) for i in range(1, count + 1)]
         self.users[0].uploads += past[-UPLOADS:]
         self.publisher = Publisher(stage)
 
@@ -114,7 +133,13 @@ class World:
 
 
 def play(script: Script, beside: Callable[[World], Any] = lambda world: None) -> Played:
-    """``beside``: starts what else is to happen while users upload; returns its green thread, if any."""
+    """Run the workload and return the checked result.
+
+    Args:
+        script: The run's parameters.
+        beside: Starts an additional activity that runs while the users upload. It returns a green thread
+            to wait for, or None.
+    """
     gc.disable()  # a dead process' green threads must not be unwound, and a run is short
     add_jobs()
     with scratch_folder() as root:
@@ -122,6 +147,7 @@ def play(script: Script, beside: Callable[[World], Any] = lambda world: None) ->
 
 
 def add_jobs() -> None:
+    """Make the jobs in proof/simulation/jobs available to the workers."""
     folder = str(Path(__file__).parents[1] / "jobs")
     if folder not in jobs.__path__:
         jobs.__path__.append(folder)
@@ -130,22 +156,22 @@ def add_jobs() -> None:
 def _played(script: Script, root: Path, beside: Callable[[World], Any]) -> Played:
     stage = SimulatedStage(script)
     world = World(stage, root)
-    more = beside(world)
+    extra_thread = beside(world)
     shutil.copyfile = partial(copy_slowly, world.judge.half_written)  # type: ignore[assignment]
     if world.judge.releases == 1:  # else workers leave tasks to those of another
         stage.ensemble.listeners.append(world.service.heard)
-    harm = WorkerNemesis(stage, world.hosts, root / "shared")
-    world.judge.on_claim += [one.claimed for one in harm.all if isinstance(one, WorkerAmbush)]
+    nemesis = WorkerNemesis(stage, world.hosts, root / "shared")
+    world.judge.on_claim += [ambush.claimed for ambush in nemesis.all if isinstance(ambush, WorkerAmbush)]
     uploads = stage.at_most(stage.chance("uploads").randint(2, UPLOADS), script.operations)
     shares = [len(range(number, uploads, len(world.users))) for number in range(len(world.users))]
     publishing = eventlet.spawn(world.publisher.act)
     for thread in [eventlet.spawn(user.act, share) for user, share in zip(world.users, shares, strict=True)]:
         thread.wait()
-    if more is not None:
-        more.wait()
+    if extra_thread is not None:
+        extra_thread.wait()
     publishing.kill()
     eventlet.sleep(stage.choose.uniform(0.0, _GOES_ON_S))
-    harm.stop()
+    nemesis.stop()
     return stage.played(_verdicts(world), len(world.users))
 
 
@@ -153,28 +179,31 @@ def _played(script: Script, root: Path, beside: Callable[[World], Any]) -> Playe
 
 
 def _ended(world: World) -> dict[str, list[Violation]]:
-    """All is whole again: wait for the jobs and for the cleaning up; then audit. By judge."""
+    """Wait for the jobs and the clean-up after healing, then return the audit's violations by checker."""
     judge, stage = world.judge, world.stage
-    if judge.violations:  # all that follows would take its time, and change nothing
+    if judge.violations:  # the remaining checks are slow, and would not change the verdict
         return {"the store's log": judge.violations}
     uploads = [upload for user in world.users for upload in user.uploads]
-    whole = until(partial(_is_whole, stage), _WHOLE_S, 1.0)
+    healthy = until(partial(_is_whole, stage), _WHOLE_S, 1.0)
     until(lambda: not judge.unfinished(), _END_S, 1.0)
     until(lambda: not any(left_in_the_store(stage.ensemble, WORKERS).values()), _CLEAN_S, _LOOK_S)
-    left = left_in_the_store(stage.ensemble, WORKERS)  # by who leads, and not by its successor
-    # As from a master that died between its copy and the publication.
+    left = left_in_the_store(stage.ensemble, WORKERS)  # what this master left, before its successor cleans up
+    # Leave an orphan, like a master that died between copying an upload and publishing it.
     (world.root / "shared" / "uploads" / f"{uuid.uuid4()}.{'0' * 64}").write_bytes(b"of no job")
-    whole = change_master(world) and whole
+    healthy = change_master(world) and healthy
     until(lambda: not any(_left(world).values()) and _has_converged(world), _CLEAN_S, _LOOK_S)
-    # Of this moment: whoever comes back late has two seats for a while.
+    # Take the leftovers now, because a worker that returns late briefly has two election znodes.
     left |= {kind: found for kind, found in _left(world).items() if found}
     for user in world.users:
         for upload in user.uploads:
             until(partial(user.look, upload), _END_S, 1.0)
     _observe(world)
-    ends = [Violation("every job ends", f"{judge.manifests[one].name} has not") for one in judge.unfinished()]
+    ends = [
+        Violation("every job ends", f"{judge.manifests[job_id].name} has not")
+        for job_id in judge.unfinished()
+    ]
     ends += judge.of_list(until(world.users[0].listed, _END_S, 1.0) if judge.ended else [], judge.ended)
-    if not whole:
+    if not healthy:
         ends.append(Violation("five workers come back, with copies on two machines", "not in time"))
     return {
         "the store's log": judge.violations,
@@ -186,7 +215,7 @@ def _ended(world: World) -> dict[str, list[Violation]]:
 
 
 def _is_whole(stage: SimulatedStage) -> bool:
-    """Every worker is there with a slot and a seat, and one leads with a backup on another machine."""
+    """Return whether each worker has a replica slot and a seat, and the pair spans two machines."""
     nodes = stage.ensemble.nodes
     slots = map(nodes.get, map(paths.host, range(1, WORKERS + 1)))
     if len({slot.owner for slot in slots if slot is not None}) != WORKERS:
@@ -199,7 +228,7 @@ def _is_whole(stage: SimulatedStage) -> bool:
 
 
 def change_master(world: World) -> bool:
-    """The master ends and comes back: its successor removes what is no job's. Says whether all is whole."""
+    """Restart the master, so that its successor removes orphans. Return whether the cluster recovers."""
     until(lambda: any(host.leads for host in world.hosts), _WHOLE_S, 1.0)
     for master in [host for host in world.hosts if host.leads][:1]:
         master.end(30.0)
@@ -227,8 +256,12 @@ def _observe(world: World) -> None:
 def _verdicts(world: World) -> Iterator[tuple[str, Verdict]]:
     yield "what chaos audits", Verdict("held", "nothing was lost, nothing done twice, nothing left")
     for judge, violations in _ended(world).items():
-        yield from ((judge, violated(str(one).replace(f"{world.root}/", ""))) for one in violations)
+        yield from (
+            (judge, violated(str(violation).replace(f"{world.root}/", ""))) for violation in violations
+        )
     history = world.stage.recorder.history().operations
-    published = replicas.converged(History.of(one for one in history if one.key == "chunk_size"))
-    if published.outcome == "violated":  # some copy doesn't hold the last value
+    published = replicas.converged(
+        History.of(operation for operation in history if operation.key == "chunk_size")
+    )
+    if published.outcome == "violated":  # some replica does not hold the last value
         yield "the copies of the configuration", published
