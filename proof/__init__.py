@@ -1,1 +1,1 @@
-"""What judges the project: servers and workers under load and faults, real or simulated."""
+"""This package verifies the project: it runs real or simulated servers and workers under load and faults."""

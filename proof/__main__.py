@@ -1,7 +1,10 @@
-"""python -m proof matrix | chaos | bench | simulate | power | schedules | cluster
+"""This module is the command line of the verification tools.
 
-simulate, power and schedules need no servers, and cluster has its own. For the others, without ZK_HOSTS, it
-starts an ensemble, and itself again beside it: the process that supervises servers must not run eventlet, and
+    python -m proof matrix | chaos | bench | simulate | power | schedules | cluster
+
+``simulate``, ``power`` and ``schedules`` need no servers, and ``cluster`` brings its own. For the other
+tools, if ZK_HOSTS is not set, this process starts an ensemble and runs the same command again as a child
+process. Two processes are needed because the one that supervises the servers must not run eventlet, while
 the one that measures does.
 """
 
@@ -19,34 +22,39 @@ from lab.console import BAD_USAGE, Parser
 from lab.interrupts import Interrupts
 from proof import bench, chaos, cluster, matrix, power, schedules, simulation
 
-PROGRAM = globals().get("PROGRAM", "")  # as the laboratory was told to run one of these
+PROGRAM = globals().get("PROGRAM", "")  # the name for usage messages, if the lab's CLI started this module
 STATUS = {"held": 0, "violated": 1, "in doubt": 4}
 INTERRUPTED = 130
-# Each has SUMMARY, add_options(parser) and measure(hosts, options), which imports late what it needs: a wrong
-# option is refused at once.
+# Each of these modules has SUMMARY, add_options(parser) and measure(hosts, options). measure() imports its
+# dependencies late, so that a wrong option is rejected without delay.
 INSTRUMENTS = {"matrix": matrix, "chaos": chaos, "bench": bench}
-# These need no servers: they have run(options) instead.
+# These tools need no ensemble from this module. They have run(options) instead of measure().
 WITHOUT_SERVERS = {"simulate": simulation, "power": power, "schedules": schedules, "cluster": cluster}
 
 
 def main(argv: Sequence[str]) -> int:
-    """0 held, 1 violated, 2 bad usage, 3 no ZooKeeper, 4 in doubt, 130 interrupted."""
+    """Run the tool that ``argv`` names, and return the exit status.
+
+    Returns:
+        0 held, 1 violated, 2 bad usage, 3 no ZooKeeper, 4 in doubt, 130 interrupted.
+    """
     options = _parser().parse_args(argv)
     if options.name in WITHOUT_SERVERS:
         return _status(options, WITHOUT_SERVERS[options.name].run)
     if not os.environ.get("ZK_HOSTS"):
         return _beside_servers(options, argv)
-    if "LAB_CONTROL" not in os.environ:  # else the laboratory has said which servers these are
+    if "LAB_CONTROL" not in os.environ:  # otherwise the lab has already reported which servers these are
         given_hosts()
     return _status(options, _measured)
 
 
 def _beside_servers(options: argparse.Namespace, argv: Sequence[str]) -> int:
+    """Start an ensemble, and run the same command against it in a child process."""
     with Interrupts() as interrupts:
 
         def action() -> int:
-            with environment(options, interrupts) as leading:
-                return interrupts.run([sys.executable, "-m", "proof", *argv], leading)
+            with environment(options, interrupts) as variables:
+                return interrupts.run([sys.executable, "-m", "proof", *argv], variables)
 
         return status_of(interrupts, action)
 
@@ -61,8 +69,8 @@ def _measured(options: argparse.Namespace) -> str:
 
 
 def _status(options: argparse.Namespace, outcome: Callable[[argparse.Namespace], str]) -> int:
-    """The outcome's, or that of the error that came in its place."""
-    # A signal to end is an exception here: what was harmed is healed, and nothing is left.
+    """Call ``outcome`` and return the exit status for its verdict, or for the error that it raises."""
+    # Turn SIGTERM into an exception, so that faults are healed and everything is cleaned up.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         begin_log()
@@ -79,18 +87,18 @@ def _status(options: argparse.Namespace, outcome: Callable[[argparse.Namespace],
 def _parser() -> argparse.ArgumentParser:
     parser = Parser(prog="python -m proof", description="The project, judged.", allow_abbrev=False)
     commands = parser.add_subparsers(metavar="INSTRUMENT", required=True, dest="name")
-    for name, one in {**INSTRUMENTS, **WITHOUT_SERVERS}.items():
-        typed = PROGRAM or f"{parser.prog} {name}"
+    for name, tool in {**INSTRUMENTS, **WITHOUT_SERVERS}.items():
+        program = PROGRAM or f"{parser.prog} {name}"
         sub = commands.add_parser(
-            name, prog=typed, help=one.SUMMARY, description=one.SUMMARY, allow_abbrev=False
+            name, prog=program, help=tool.SUMMARY, description=tool.SUMMARY, allow_abbrev=False
         )
         if name in INSTRUMENTS:
             add_options(sub)
-        one.add_options(sub)
+        tool.add_options(sub)
     return parser
 
 
 if __name__ == "__main__":
     status = main(sys.argv[1:])
     sys.stdout.flush()
-    os._exit(status)  # threads of kazoo and eventlet would hold the exit
+    os._exit(status)  # threads of kazoo and eventlet would block a normal exit

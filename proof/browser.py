@@ -1,4 +1,4 @@
-"""One way to start a browser without windows: Chromium as the machine has it, driven by Playwright.
+"""This module starts the machine's own Chromium in headless mode, driven by Playwright.
 
 Playwright is not in requirements.txt: only ``make pagebench``, ``make screenshots`` and tests need it.
 """
@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Playwright
 
-# The shell has no windows and menus of its own to draw: half of Chromium's processor time.
+# The headless shell comes first: it draws no windows or menus, and needs half of Chromium's CPU time.
 _NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
-# What a browser would ask of its maker, and of others, by itself, is neither tested nor measured.
+# Turn off the browser's own background traffic, which should be neither tested nor measured.
 _ARGUMENTS = [
     "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
     "--disable-component-update", "--disable-sync",
@@ -20,10 +20,14 @@ REMEDY = "no Chromium here: apt-get install chromium"
 
 
 def found() -> str | None:
-    """The program's path, or None; then say ``REMEDY``."""
+    """Return the path of an installed Chromium, or None. On None, the caller should show ``REMEDY``."""
     return next(filter(None, map(shutil.which, _NAMES)), None)
 
 
 def launch(playwright: "Playwright", program: str) -> "Browser":
-    """Started; its caller closes it. ``program`` is what :func:`found` returned."""
+    """Start a headless browser, which the caller must close.
+
+    Args:
+        program: The path that :func:`found` returned.
+    """
     return playwright.chromium.launch(executable_path=program, args=_ARGUMENTS)

@@ -1,30 +1,35 @@
-"""How fast are the protocols, as ratios to the raw ZooKeeper calls that they can't do without?
+"""This package benchmarks the protocols against the raw ZooKeeper calls that they cannot avoid.
 
-Milliseconds say more about a machine than about a program. So every operation is timed beside its *floor*:
-the same calls, made bare, with the same sessions and the same handler, sample by sample in turn; and beside
-the notes' version of it. The ratio is what the protocol itself costs.
+Absolute times say more about the machine than about the program. Every operation is therefore timed
+together with its baseline (``floor`` in the code and the output): the same calls made directly, with the
+same sessions and handler, in alternating samples. The naive version is timed in the same way. The ratio to
+the baseline is the cost of the protocol itself.
 
-protocols     each operation, with its floor
-growth        how the protocols grow with their load: the exponent of a power law, and what limits it
-worker_speed  five worker processes: uploads and their growth, idle, and without their master
-measuring     samples and results; cluster: the workers; picture_floor: one process without them
-measurements  what came out, as a table; chart
-run           all of it. docs/performance.md says how to read it
-page          what the page costs: a bench of its own
+protocols      each operation and its baseline
+growth         how the protocols scale: the exponent of a power law, and the bottleneck
+worker_speed   five worker processes: uploads and their scaling, idle cost, and failover
+measuring      sampling and result types
+cluster        the worker processes and their client
+picture_floor  test images, and the single-process baseline for them
+measurements   the results as a table and as JSON
+chart          the results as an SVG chart
+run            runs the selected sections; docs/performance.md explains the output
+page           a separate benchmark of the web UI
+tab            a separate benchmark of the in-browser version
 """
 
 import argparse
 from importlib.util import find_spec
 from pathlib import Path
 
-import app  # noqa: F401 (before eventlet, which a process of this package may import first: it warns)
+import app  # noqa: F401 (imported before eventlet, which would otherwise print a warning)
 from app.place import python
 from proof.common import folder, names_of, number_of
 
 SUMMARY = "How fast are the protocols, beside what they can't do without, and how does it grow?"
-# Of each operation in a whole measurement.
+# The number of samples of each operation in a full run.
 SAMPLES = 60
-# In the order in which they are measured.
+# The sections, in the order in which they run.
 SECTIONS = {
     "primary-backup": "a write until its user is answered",
     "quorum": "a register's read and write, also with one replica slow",
@@ -42,26 +47,30 @@ SECTIONS = {
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``python -m proof bench`` to the parser."""
     parser.epilog = "Sections: " + "; ".join(f"{name}: {what}" for name, what in SECTIONS.items()) + "."
-    add, every, some = parser.add_argument, tuple(SECTIONS), names_of("section", SECTIONS)
+    add, all_sections, section_names = parser.add_argument, tuple(SECTIONS), names_of("section", SECTIONS)
     samples = number_of("samples", 1, 10_000)
-    told = f"of each operation ({SAMPLES}); growth is measured accordingly, under 20 at small loads only"
-    add("--samples", type=samples, default=SAMPLES, metavar="N", help=told)
-    add("--only", type=some, default=every, metavar="NAME[,NAME]", help="these sections alone")
+    help_text = f"of each operation ({SAMPLES}); growth is measured accordingly, under 20 at small loads only"
+    add("--samples", type=samples, default=SAMPLES, metavar="N", help=help_text)
+    add(
+        "--only", type=section_names, default=all_sections, metavar="NAME[,NAME]", help="these sections alone"
+    )
     add("--json", action="store_true", help="one JSON object instead of the table")
     add("--svg", type=_file, metavar="FILE", help="also the chart")
-    told = "all three, as bench.txt, .json and .svg"
-    add("--into", type=lambda text: _drawable(folder(text)), metavar="FOLDER", help=told)
+    help_text = "all three, as bench.txt, .json and .svg"
+    add("--into", type=lambda text: _drawable(folder(text)), metavar="FOLDER", help=help_text)
 
 
 def measure(hosts: str, options: argparse.Namespace) -> str:
+    """Run the benchmarks on the ensemble at ``hosts``, and return the verdict's outcome."""
     from proof.bench.run import measure
 
     return measure(hosts, options)
 
 
 def _file(text: str) -> Path:
-    """Checked now, and not after seven minutes."""
+    """Validate the chart's path now, so that a mistake is not reported only after the whole run."""
     path = Path(text)
     if path.is_dir() or not path.parent.is_dir():
         raise argparse.ArgumentTypeError(f"{text!r} can't be written: name a file in a folder that exists")

@@ -1,4 +1,4 @@
-"""The chart of a run: the operations beside their floors, then each growth, all axes logarithmic."""
+"""This module draws the benchmark results on logarithmic scales: operations first, then scaling curves."""
 
 import io
 import math
@@ -18,8 +18,8 @@ from proof.bench.measuring import Cost, Growth
 
 TITLE = "How fast, beside what can't be done without; and how it grows"
 _COLUMNS = 3
-# Lines differ in shape, in dashes and in brightness, so that none is lost without colour.
-# (Okabe & Ito's colours, which the colour-blind tell apart.)
+# Lines differ in marker, dashes and brightness, so that they can be told apart without colour. The colours
+# are Okabe & Ito's palette for colour-blind readers.
 _STYLE: dict[Any, Any] = {
     "axes.prop_cycle": cycler(color=("#1a1a1a", "#d55e00", "#0072b2", "#009e73"))
     + cycler(marker=("o", "D", "x", "s"))
@@ -30,12 +30,12 @@ _STYLE: dict[Any, Any] = {
     "legend.fontsize": "small",
     "text.parse_math": False,
     "svg.fonttype": "none",  # text stays text
-    "svg.hashsalt": "bench",  # the same figures give the same file
+    "svg.hashsalt": "bench",  # the same results give the same file
 }
 
 
 def as_svg(report: Measurements) -> str:
-    """One self-contained file, with a background of its own, so that it can be read on a dark page too."""
+    """Return the chart as a self-contained SVG. It has its own background, so it is legible on dark pages."""
     lines = [report.growths[begin : begin + _COLUMNS] for begin in range(0, len(report.growths), _COLUMNS)]
     heights = [*([0.8 + 0.28 * len(report.rows)] if report.rows else []), *[3.2] * len(lines)] or [1.0]
     about = ", ".join(f"{name} {value}" for name, value in report.machine.items())
@@ -54,7 +54,7 @@ def as_svg(report: Measurements) -> str:
 
 
 def _operations(axes: Axes, rows: Sequence[Cost]) -> None:
-    """A line for each, with its three marks, and the ratio in figures at its end."""
+    """Draw a row for each operation, with a mark for each of its times and the ratio on the right."""
     lines = range(len(rows))
     axes.plot([row.ours_ms for row in rows], lines, linestyle="none", label="ours")
     axes.plot([row.floor_ms for row in rows], lines, linestyle="none", label="floor")
@@ -72,13 +72,13 @@ def _operations(axes: Axes, rows: Sequence[Cost]) -> None:
 
 
 def _panel(axes: Axes, growth: Growth) -> None:
-    """Title, legend with the exponents, axes with their units, and the series."""
-    for one in growth.series:
-        loads, values = zip(*((point.load, point.value) for point in one.points), strict=True)
-        axes.plot(loads, values, label=f"{one.of}: exponent {one.fit.exponent:.2f}")
+    """Draw one scaling measurement, with the exponent of each series in the legend."""
+    for series in growth.series:
+        loads, values = zip(*((point.load, point.value) for point in series.points), strict=True)
+        axes.plot(loads, values, label=f"{series.of}: exponent {series.fit.exponent:.2f}")
     axes.set(title=growth.title, xlabel=growth.load, ylabel=growth.value, xscale="log", yscale="log")
     low, high = axes.get_ylim()
-    widen = max(1.0, math.sqrt(10 * low / high))  # at least a decade: what hardly changes shall look flat
+    widen = max(1.0, math.sqrt(10 * low / high))  # show at least a decade, so that small changes look flat
     axes.set_ylim(low / widen, high * widen)
     _few_ticks(axes.yaxis)
     axes.set_xticks([point.load for point in growth.series[0].points], minor=False)
@@ -88,7 +88,7 @@ def _panel(axes: Axes, growth: Growth) -> None:
 
 
 def _few_ticks(axis: Axis) -> None:
-    """1, 2 and 5 of each decade, as plain numbers."""
+    """Put ticks at 1, 2 and 5 in each decade, and label them with plain numbers."""
     axis.set_major_locator(LogLocator(subs=(1, 2, 5)))
     axis.set_minor_locator(NullLocator())
     axis.set_major_formatter("{x:g}")

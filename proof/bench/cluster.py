@@ -1,7 +1,7 @@
-"""Five real worker processes on the bench's servers, and a client of theirs.
+"""This module runs five real worker processes for the benchmarks, and provides a client for them.
 
-The client sends bytes that it has ready and learns the end from the event stream, so that measuring costs
-little of the cores that all of them share.
+The client sends prepared bytes and learns of finished jobs from the event stream. It thus uses little of
+the CPU that it shares with the workers.
 """
 
 import http.client
@@ -27,15 +27,16 @@ from proof.common.patience import until
 _READY_S = 60.0
 _ANSWER_S = 30.0
 _JOB_S = 120.0
-# On a machine that is too busy for its ZooKeeper an upload may be refused or in doubt: another is sent.
+# On an overloaded machine an upload may be refused or in doubt, so it gets this many attempts.
 _UPLOADS = 3
 _BREATH_S = 2.0
 
 
 class Cluster(FiveWorkers):
-    """Five workers, and a client. What doesn't come in time raises InDoubt."""
+    """Five workers and a benchmark client. Methods that wait raise InDoubt on timeout."""
 
     def answer(self, worker: LabPod, path: str, method: str = "GET", **more: Any) -> tuple[int, Any]:
+        """Send an HTTP request to a worker, and return the status and the parsed JSON body."""
         try:
             status, body = worker.ask(path, method, _ANSWER_S, **more)
             return status, json.loads(body)
@@ -43,17 +44,19 @@ class Cluster(FiveWorkers):
             raise InDoubt(f"{worker.pod} did not answer {method} {path}: {error!r}") from error
 
     def who(self, role: str, but: LabPod | None = None) -> LabPod:
-        """Wait until a worker has this role."""
+        """Wait until a worker other than ``but`` has this role, and return that worker."""
         others = [worker for worker in self.workers.all if worker is not but]
-        found: LabPod = _soon(lambda: next((one for one in others if one.role() == role), None), f"a {role}")
+        found: LabPod = _soon(
+            lambda: next((worker for worker in others if worker.role() == role), None), f"a {role}"
+        )
         return found
 
     def settled(self) -> None:
-        """Wait until five are ready, one master and one backup among them."""
+        """Wait until all five workers are ready, with one master and one backup among them."""
         _soon(self.are_settled, "five ready workers, a master and a backup among them")
 
     def upload_to_done(self, body: bytes) -> float:
-        """Send one upload to the master; seconds until the event stream reports its result."""
+        """Send an upload to the master, and return the seconds until its job is reported done."""
         try:
             with closing(Ends(self.who("master"))) as ends:
                 began = time.perf_counter()
@@ -62,14 +65,14 @@ class Cluster(FiveWorkers):
             raise InDoubt(f"the master reported nothing of an upload: {error!r}") from error
 
     def acknowledged(self, master: LabPod, body: bytes) -> str:
-        """Send one upload; the job's id when it is stored."""
-        status, said = self.answer(master, "/upload", "POST", body=body, headers=HEADERS)
+        """Send an upload and return its job id. Raises InDoubt unless the response is 200."""
+        status, response = self.answer(master, "/upload", "POST", body=body, headers=HEADERS)
         if status != 200:
-            raise InDoubt(f"an upload was answered {status}: {said.get('error', said)}")
-        return str(said["job_id"])
+            raise InDoubt(f"an upload was answered {status}: {response.get('error', response)}")
+        return str(response["job_id"])
 
     def patient_upload(self, body: bytes) -> float:
-        """As :meth:`upload_to_done`; what was not done is said aloud, not counted, and tried again."""
+        """Call :meth:`upload_to_done`, with retries. A failed attempt is reported and not timed."""
         for _ in range(_UPLOADS - 1):
             try:
                 return self.upload_to_done(body)
@@ -80,14 +83,19 @@ class Cluster(FiveWorkers):
         return self.upload_to_done(body)
 
     def configure(self, chunk_size: int) -> None:
-        """Publish it, and wait until every worker has it."""
+        """Publish a ``chunk_size``, and wait until every worker has applied it."""
         with zk.session(self.hosts, session_timeout_s=10) as client:
             version = publish(client, {"chunk_size": chunk_size}).mzxid
-        told = f"every worker with chunk_size={chunk_size}"
-        _soon(lambda: self.all_have(version, self.who("master")), told)
+        description = f"every worker with chunk_size={chunk_size}"
+        _soon(lambda: self.all_have(version, self.who("master")), description)
 
     def footprint(self) -> tuple[int, int, int]:
-        """(largest resident size in MiB, znodes but for records, files but for results)."""
+        """Return the cluster's current use of resources.
+
+        Returns:
+            The largest worker's resident memory in MiB, the number of znodes other than the records of
+                finished jobs, and the number of files other than results.
+        """
         with zk.session(self.hosts, session_timeout_s=10) as client:
             deadline, roots = zk.Deadline(_ANSWER_S), (paths.JOBS, paths.OBJECTS, paths.BOARD)
             znodes = sum(len(zk.wait(client.get_children_async(root), deadline)) for root in roots)
@@ -95,18 +103,23 @@ class Cluster(FiveWorkers):
         return max(map(_resident_mib, self.workers.all)), znodes, len(files)
 
     def peak_mib(self) -> int:
-        """Of the largest worker, since it began or :meth:`forget_peaks` was called."""
+        """Return the largest worker's peak memory since its start or the last :meth:`forget_peaks`."""
         return max(_resident_mib(worker, "VmHWM") for worker in self.workers.all)
 
     def forget_peaks(self) -> None:
+        """Reset the kernel's peak memory counters of the workers and their job processes."""
         for worker in self.workers.all:
             for pid in (worker.pid, *worker.children()):
                 Path(f"/proc/{pid}/clear_refs").write_text("5", encoding="ascii")
 
     def takeover(self, signum: signal.Signals, upload: bytes | None = None) -> float:
-        """Seconds from a signal to the master until another answers for the page, or takes this upload.
+        """Send a signal to the master, and return the seconds until another worker has taken over.
 
-        An upload needs five workers, so the one that has ended is started again, as Kubernetes does.
+        The old master is restarted afterwards, as Kubernetes would do.
+
+        Args:
+            upload: If given, the time runs until this upload is acknowledged, and not only until a new
+                master responds. An upload needs five workers, so the restart is then part of the time.
         """
 
         def takes_it() -> bool:
@@ -125,7 +138,7 @@ class Cluster(FiveWorkers):
             self.workers.revive()
             _soon(takes_it, "an upload acknowledged")
         took = time.perf_counter() - began
-        if upload is None:  # else it is back already
+        if upload is None:  # otherwise the old master has been restarted already
             old.gone(time.monotonic() + 20)
             self.workers.revive()
         self.settled()
@@ -133,25 +146,30 @@ class Cluster(FiveWorkers):
 
 
 class Listener:
-    """A connection to a worker's event stream; ``heard`` gets each event's data, and b"" at its end."""
+    """A connection to a worker's event stream, read in a background thread.
+
+    Args:
+        heard: Called with the data of each event, and with ``b""`` when the stream ends.
+    """
 
     def __init__(self, port: int, heard: Callable[[bytes], None], path: str = "/events") -> None:
         self._heard = heard
         self._connection = http.client.HTTPConnection("127.0.0.1", port, timeout=_JOB_S)
         self._connection.request("GET", path)
         self._events = self._connection.getresponse()
-        self._events.readline()  # the welcome: from here on nothing is missed
+        self._events.readline()  # after this greeting no event is missed
         self._thread = threading.Thread(target=self._listen, daemon=True)
         self._thread.start()
 
     def _listen(self) -> None:
-        with suppress(OSError, ValueError, http.client.HTTPException):  # it ends as its connection does
+        with suppress(OSError, ValueError, http.client.HTTPException):  # the thread ends with the connection
             for line in iter(self._events.readline, b""):
                 if line.startswith(b"data: "):
                     self._heard(line[6:])
         self._heard(b"")
 
     def close(self) -> None:
+        """Close the connection and wait for the thread to exit."""
         if self._connection.sock is not None:
             self._connection.sock.shutdown(socket.SHUT_RDWR)
         self._thread.join(10)
@@ -159,11 +177,11 @@ class Listener:
 
 
 class Ends(Listener):
-    """The ends of jobs under this master, as it reports them, for several who wait."""
+    """A listener that records when this master reports each job as finished. Threads may share it."""
 
     def __init__(self, master: LabPod) -> None:
         self.master = master
-        self._known: dict[str, tuple[float, str]] = {}  # when, and why it failed
+        self._known: dict[str, tuple[float, str]] = {}  # by job id: the end time, and the error if any
         self._over = False
         self._news = threading.Condition()
         super().__init__(master.port, self._note)
@@ -178,7 +196,11 @@ class Ends(Listener):
             self._news.notify_all()
 
     def of(self, job_id: str) -> float:
-        """Wait until it is done; when that was, in seconds by ``perf_counter``."""
+        """Wait until the job is done, and return that time by ``time.perf_counter()``.
+
+        Raises:
+            InDoubt: The job failed, or its end was not reported in time.
+        """
         with self._news:
             self._news.wait_for(lambda: job_id in self._known or self._over, timeout=_JOB_S)
             at, failure = self._known.get(job_id, (0.0, f"no end of it was reported within {_JOB_S:g} s"))
@@ -188,7 +210,7 @@ class Ends(Listener):
 
 
 def cpu_s(worker: LabPod) -> float:
-    """Processor time of one worker so far, in seconds."""
+    """Return the CPU time that a worker has used so far, in seconds."""
     fields = Path(f"/proc/{worker.pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
@@ -198,10 +220,10 @@ def _soon(look: Callable[[], Any], what: str) -> Any:
 
 
 def _resident_mib(worker: LabPod, field: str = "VmRSS") -> int:
-    """The worker's, and its job process' as well."""
-    found = 0
+    """Return the memory of a worker and its job process together."""
+    total_kib = 0
     for pid in (worker.pid, *worker.children()):
         with suppress(FileNotFoundError):  # a job process that has just ended
             status = Path(f"/proc/{pid}/status").read_text(encoding="utf-8").splitlines()
-            found += next((int(line.split()[1]) for line in status if line.startswith(field)), 0)
-    return found // 1024
+            total_kib += next((int(line.split()[1]) for line in status if line.startswith(field)), 0)
+    return total_kib // 1024

@@ -1,4 +1,4 @@
-"""How the protocols grow: with the replicas of a register, its clients, and the copies of a configuration."""
+"""This module measures how the protocols scale with the number of replicas, clients and watchers."""
 
 import os
 import random
@@ -27,10 +27,10 @@ from proof.bench.protocols import Acts, QuorumFloor, acts, serve
 # -- replicas: a register's write and read with majorities of 3 to 51, and the floors --
 
 SIZES = (3, 5, 9, 17, 33, 51)
-# As a client's replicas do that are reached by the same way, they share sessions, and so do their hosts: what
-# grows is the number of requests, not of connections.
+# Replicas and their hosts share this many sessions, as replicas behind one route do for a real client. The
+# number of requests grows, but the number of connections does not.
 _SESSIONS = 5
-_REPLICAS_SAMPLES = 10  # of each size; what is to be seen is larger than between an operation and its floor
+_REPLICAS_SAMPLES = 10  # per size; these differences are larger than those from a baseline
 _REPLICAS_LIMIT = (
     "ZooKeeper's one order: each replica that is asked or stored at is a transaction of its own through the "
     "same leader, which a store on N machines of their own would not share; the floor grows alike."
@@ -38,17 +38,24 @@ _REPLICAS_LIMIT = (
 
 
 def replicas(hosts: str, effort: Effort) -> list[Growth]:
-    """All sizes in turn, so that a minute in which the machine is busy falls on all of them."""
+    """Measure a register's write and read, and their baselines, for each number of replicas.
+
+    The sizes are sampled in turn, so that a busy period of the machine affects all of them alike.
+    """
     sizes = effort.loads(SIZES)
     with sessions_on(hosts) as sessions:
         clients = [sessions.open() for _ in range(_SESSIONS)]
         serve(clients, max(sizes), sessions)
-        kinds = {(what, size): one for size in sizes for what, one in _kinds(size, clients).items()}
-        found = effort.in_turn([partial(timed, one) for one in kinds.values()], _REPLICAS_SAMPLES, 2)
-    took_ms = dict(zip(kinds, found, strict=True))
+        kinds = {
+            (name, size): operation for size in sizes for name, operation in _kinds(size, clients).items()
+        }
+        medians = effort.in_turn(
+            [partial(timed, operation) for operation in kinds.values()], _REPLICAS_SAMPLES, 2
+        )
+    took_ms = dict(zip(kinds, medians, strict=True))
     lines = [
-        series(what, {size: took_ms[what, size] for size in sizes}, lambda _, ms: 1000 / ms)
-        for what in dict.fromkeys(what for what, _ in kinds)
+        series(name, {size: took_ms[name, size] for size in sizes}, lambda _, ms: 1000 / ms)
+        for name in dict.fromkeys(name for name, _ in kinds)
     ]
     load, value = "replicas, majority quorums", "milliseconds an operation"
     return [Growth("Replicas", load, value, tuple(lines), _REPLICAS_LIMIT, "op/s, one client")]
@@ -68,11 +75,11 @@ def _kinds(size: int, clients: list[Any]) -> Acts:
     }
 
 
-# -- clients: 1 to 64 at one register of five replicas, each without a pause --
+# -- clients: 1 to 64 clients of one register with five replicas, without pauses --
 
 _CLIENTS = (1, 2, 4, 8, 16, 32, 64)
 _RUN_S, _LEAST_RUN_S = 1.5, 0.5
-# A median of fewer says little; on a busy machine two clients need a while for this many, and no longer.
+# The fewest samples for a useful median, and the longest time to wait for them on a busy machine.
 _ENOUGH, _LONGEST_S = 20, 60.0
 _CLIENTS_LIMIT = (
     "ZooKeeper's commits, three for a read and ten for a write, one after another: twice the clients wait "
@@ -82,20 +89,21 @@ _CLIENTS_LIMIT = (
 
 
 def clients(hosts: str, effort: Effort) -> list[Growth]:
+    """Measure the latency and throughput of one register for each number of concurrent clients."""
     with sessions_on(hosts) as sessions:
         serve([sessions.open() for _ in range(N)], N, sessions)
         reached = [sessions.open() for _ in range(N)]
         seconds = max(_LEAST_RUN_S, effort.seconds(_RUN_S))
-        seen = {
+        durations = {
             load: crowd([acts(Register, "crowded", reached) for _ in range(load)], seconds)
             for load in effort.loads(_CLIENTS)
         }
     times = [
-        series(f"quorum {act}", {load: median_ms(took[act]) for load, took in seen.items()})
+        series(f"quorum {act}", {load: median_ms(took[act]) for load, took in durations.items()})
         for act in ("write", "read")
     ]
-    # None of them pauses, so as many end in a second as there are clients, over what one takes.
-    rates = {load: load / statistics.mean(chain(*took.values())) for load, took in seen.items()}
+    # No client pauses, so the throughput is the number of clients divided by the mean latency.
+    rates = {load: load / statistics.mean(chain(*took.values())) for load, took in durations.items()}
     rate = series("reads and writes", rates)
     load = "clients of one register"
     return [
@@ -105,7 +113,17 @@ def clients(hosts: str, effort: Effort) -> list[Growth]:
 
 
 def crowd(clients: Sequence[Acts], seconds: float) -> dict[str, list[float]]:
-    """What each act took, by its name, while all clients were at it; half of what they do is reading."""
+    """Run the clients concurrently, and return the durations of their writes and of their reads.
+
+    Each operation is a read with probability one half. Only operations that finish while all clients are
+    still running are counted.
+
+    Args:
+        seconds: The minimum duration. The run is extended if there are too few samples.
+
+    Raises:
+        InDoubt: No read or no write was counted.
+    """
     took: dict[str, list[float]] = {"write": [], "read": []}
     began_s, least = time.monotonic(), max(2 * len(clients), _ENOUGH)
 
@@ -113,15 +131,15 @@ def crowd(clients: Sequence[Acts], seconds: float) -> dict[str, list[float]]:
         passed_s, done = time.monotonic() - began_s, sum(map(len, took.values()))
         return passed_s > seconds and (done >= least or passed_s > _LONGEST_S)
 
-    def client(its: Acts) -> None:
+    def client(operations: Acts) -> None:
         while not is_over():
             act = random.choice(list(took))
             with suppress(*NOT_A_RESULT):
-                spent = timed(its[act])
+                spent = timed(operations[act])
                 if not is_over():  # else the others have stopped
                     took[act].append(spent)
 
-    run_all(*(partial(client, one) for one in clients))
+    run_all(*(partial(client, operations) for operations in clients))
     if not all(took.values()):
         raise InDoubt(f"{len(clients)} clients did too little together to tell")
     return took
@@ -129,18 +147,18 @@ def crowd(clients: Sequence[Acts], seconds: float) -> dict[str, list[float]]:
 
 # -- watchers: from ``publish`` until the last of 5 to 500 copies has applied the value --
 #
-# Every copy is a whole one with a session of its own, as a pod's is: its own connection, watch, read, and
-# announcement. What isn't real is the number of machines: the copies live in four processes, which share the
-# cores with ZooKeeper, so that hundreds wait for a processor where pods would not.
+# Like a pod, every replica has its own session, connection, watch, read and announcement. Only the number of
+# machines is unrealistic: the replicas run in four processes that share the cores with ZooKeeper, so hundreds
+# of them wait for a CPU where pods would not.
 
 _COPIES = (5, 15, 50, 150, 500)
 _PROCESSES = 4
 _WATCHERS_SAMPLES = 3
-# On a busy machine: for all copies to have a value, the first one too; and for one session to be opened.
+# Time limits on a busy machine: for all replicas to get a value (also the first), and for opening a session.
 _CONVERGED_S, _CONNECT_S = 90.0, 30.0
-# After a value each copy announces that it has it, which is a write of its own and not what is measured.
+# A pause for the replicas to announce the new value. Those writes are not part of the measurement.
 _ANNOUNCED_S, _ANNOUNCED_EACH_S = 0.2, 0.004
-# A session sends a sign of life after a third of it: 500 of them, some 50 a second.
+# A session pings after a third of its timeout, so 500 sessions send about 50 pings a second.
 _SESSION_S = 30.0
 # Sessions opened at once; more would only wait for the same processor.
 _AT_ONCE = 8
@@ -152,17 +170,20 @@ _WATCHERS_LIMIT = (
 
 
 def watchers(hosts: str, effort: Effort) -> list[Growth]:
+    """Measure the time from a publish until the last replica applies it, for each number of replicas."""
     took_ms, values = dict[int, float](), count(1)
     with sessions_on(hosts) as sessions:
         publisher = sessions.open()
         for load in effort.loads(_COPIES):
             first = publish(publisher, {"chunk_size": next(values)}).mzxid
-            with ExitStack() as ending:
-                copies = [Child("proof.bench.growth", hosts, sessions.chroot, *one) for one in shares(load)]
+            with ExitStack() as cleanup:
+                copies = [
+                    Child("proof.bench.growth", hosts, sessions.chroot, *share) for share in shares(load)
+                ]
                 for process in copies:
-                    ending.callback(process.close, _CONVERGED_S)
+                    cleanup.callback(process.close, _CONVERGED_S)
                 for process in copies:
-                    ending.callback(process.enough)  # called before any close: so they end at the same time
+                    cleanup.callback(process.enough)  # runs before any close(), so all exit together
                 converged(copies, first)
                 took = []
                 for _ in range(1 + effort.times(_WATCHERS_SAMPLES)):
@@ -177,16 +198,19 @@ def watchers(hosts: str, effort: Effort) -> list[Growth]:
 
 
 def shares(load: int) -> list[tuple[str, str]]:
-    """The name of each process, and how many copies it has; in sum, the load."""
-    return [(f"copy-{one}", str(len(range(one, load, _PROCESSES)))) for one in range(_PROCESSES)]
+    """Divide ``load`` replicas among the processes, and return each process's name and count."""
+    return [(f"copy-{number}", str(len(range(number, load, _PROCESSES)))) for number in range(_PROCESSES)]
 
 
 def converged(processes: Sequence[Child], mzxid: int) -> int:
-    """When the last copy had this version, by the monotonic clock, which a machine's processes share."""
+    """Wait until all replicas have this version, and return when the last one applied it.
+
+    The time is in nanoseconds of the monotonic clock, which the processes of one machine share.
+    """
     ends = []
     with eventlet.Timeout(_CONVERGED_S, InDoubt(f"not all copies had a value within {_CONVERGED_S:g} s")):
         for process in processes:
-            for line in process.output:  # older words are passed over
+            for line in process.output:  # skip older versions
                 version, at_ns = map(int, line.split())
                 if version == mzxid:
                     ends.append(at_ns)
@@ -197,7 +221,7 @@ def converged(processes: Sequence[Child], mzxid: int) -> int:
 
 
 def _copies(hosts: str, chroot: str, name: str, copies: str) -> None:
-    """In such a process, until its input ends: says when all of its copies have a version, and which."""
+    """Run replicas in a child process until stdin closes. Print each version once all of them have it."""
     applied: Counter[int] = Counter()
 
     def on_apply(copy: Copy) -> None:
@@ -218,4 +242,4 @@ def _copies(hosts: str, chroot: str, name: str, copies: str) -> None:
 
 if __name__ == "__main__":
     _copies(*sys.argv[1:])
-    os._exit(0)  # kazoo's and eventlet's leftovers need no farewell
+    os._exit(0)  # skip the clean-up of kazoo and eventlet

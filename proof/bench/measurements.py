@@ -1,4 +1,4 @@
-"""All that one run of the bench has measured, as a table and as JSON."""
+"""This module collects the results of a benchmark run, and formats them as a table or as JSON."""
 
 import json
 import textwrap
@@ -12,25 +12,40 @@ _WIDTH = 100
 
 @dataclass(slots=True)
 class Measurements:
-    """Everything of one run."""
+    """All results of one benchmark run.
 
-    samples: int  # of each operation
-    machine: dict[str, object]  # what it was measured on, and how busy that was; name -> value
+    Attributes:
+        samples: The number of samples of each operation.
+        machine: Facts about the machine and its load, by name.
+        rows: The operations that are compared with a baseline.
+        figures: The single measurements of the workers.
+        growths: The scaling measurements.
+        left_out: What could not be measured, each with the reason.
+    """
+
+    samples: int
+    machine: dict[str, object]
     rows: list[Cost] = field(default_factory=list)
     figures: list[Figure] = field(default_factory=list)
     growths: list[Growth] = field(default_factory=list)
-    left_out: list[str] = field(default_factory=list)  # what could not be measured, and why
+    left_out: list[str] = field(default_factory=list)
 
     def take(self, measured: Measured) -> None:
-        self.rows += [one for one in measured if isinstance(one, Cost)]
-        self.figures += [one for one in measured if isinstance(one, Figure)]
-        self.growths += [one for one in measured if isinstance(one, Growth)]
+        """Add the results of one section."""
+        self.rows += [result for result in measured if isinstance(result, Cost)]
+        self.figures += [result for result in measured if isinstance(result, Figure)]
+        self.growths += [result for result in measured if isinstance(result, Growth)]
 
     def as_json(self) -> str:
-        def curves(growth: Growth) -> list[dict[str, object]]:
-            return [{**asdict(one), **asdict(one.fit), "last_step": one.last_step} for one in growth.series]
+        """Return the results as JSON text, including ratios and fitted exponents."""
 
-        told = {
+        def curves(growth: Growth) -> list[dict[str, object]]:
+            return [
+                {**asdict(series), **asdict(series.fit), "last_step": series.last_step}
+                for series in growth.series
+            ]
+
+        document = {
             "samples": self.samples,
             "machine": self.machine,
             "rows": [{**asdict(row), "ratio": row.ratio, "over": row.over} for row in self.rows],
@@ -38,9 +53,10 @@ class Measurements:
             "growth": [{**asdict(growth), "series": curves(growth)} for growth in self.growths],
             "left_out": self.left_out,
         }
-        return json.dumps(told)
+        return json.dumps(document)
 
     def as_text(self) -> str:
+        """Return the results as plain-text tables."""
         parts = [
             _rows(self.rows, self.samples) if self.rows else "",
             _figures(self.figures) if self.figures else "",
@@ -63,7 +79,7 @@ def _rows(rows: Sequence[Cost], samples: int) -> str:
     lines += ["", "What the notes' version leaves out, and thereby loses:"]
     footnotes: dict[str, str] = {}
     for row in rows:
-        footnotes.setdefault(row.notes, row.operation)  # the same words once, where they come first
+        footnotes.setdefault(row.notes, row.operation)  # print each footnote once, for its first operation
     for notes, operation in footnotes.items():
         lines += _wrapped(f"{operation}: {notes}.") if notes else []
     return "\n".join(lines)
@@ -88,14 +104,16 @@ def _figures(figures: Sequence[Figure]) -> str:
 
 def _growth(growth: Growth) -> str:
     lines = [f"{growth.title}: {growth.value}, by {growth.load}"]
-    width = max(len(one.of) for one in growth.series)
+    width = max(len(series.of) for series in growth.series)
     lines.append(" " * (width + 2) + "".join(f"{point.load:>9,}" for point in growth.series[0].points))
-    for one in growth.series:
-        lines.append(f"  {one.of:{width}}" + "".join(f"{_short(point.value):>9}" for point in one.points))
+    for series in growth.series:
+        lines.append(
+            f"  {series.of:{width}}" + "".join(f"{_short(point.value):>9}" for point in series.points)
+        )
         if growth.rate:
-            rates = (_short(point.per_s) if point.per_s is not None else "-" for point in one.points)
+            rates = (_short(point.per_s) if point.per_s is not None else "-" for point in series.points)
             lines.append(f"  {growth.rate:>{width}}" + "".join(f"{rate:>9}" for rate in rates))
-    lines += [f"  {one.of:{width}}  {in_words(one)}" for one in growth.series]
+    lines += [f"  {series.of:{width}}  {in_words(series)}" for series in growth.series]
     return "\n".join([*lines, *_wrapped(f"Limited by: {growth.limit}")])
 
 
@@ -104,7 +122,7 @@ def _wrapped(words: str) -> list[str]:
 
 
 def in_words(series: Series) -> str:
-    """The exponent, over which loads, how well it fits, and where the curve is going."""
+    """Describe a series' fit: its exponent, its range of loads, its worst error and its final slope."""
     fit, loads = series.fit, [point.load for point in series.points]
     return (
         f"exponent {fit.exponent:.2f} over {min(loads):,} to {max(loads):,} "
@@ -113,5 +131,5 @@ def in_words(series: Series) -> str:
 
 
 def _short(value: float) -> str:
-    """Three figures."""
+    """Format a number with three significant digits, or as an integer from 100 upwards."""
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"

@@ -1,11 +1,13 @@
-"""What the page costs: ``make pagebench``, or ``python -m lab run -- python -m proof.bench.page``.
+"""This module benchmarks the web UI: ``make pagebench``, or ``python -m lab run -- python -m
+proof.bench.page``.
 
     latency   from the call that changes a znode to the event at each of ten listeners
-    CPU       of the master, idle and while a job of 2,000 tasks runs; with ten listeners and without;
-              and with ten while the page's own load runs; and while both do
-    heap      of a page in Chromium over 200 jobs (left out where there is no Chromium)
+    CPU       of the master, idle and during a job of 2,000 tasks, with and without ten listeners;
+              also during the UI's own quorum workload, with and without the job
+    heap      of the UI in Chromium over 200 jobs (skipped without Chromium)
 
-Listeners here are sockets: what is measured is the master, and not ten browsers on the same two cores.
+The listeners are plain sockets, so that the benchmark measures the master and not ten browsers that
+compete for the same cores.
 """
 
 import argparse
@@ -39,18 +41,23 @@ JOBS = 200
 def pages(
     port: int, heard: Callable[[int, bytes], None] = lambda number, line: None, most: int = PAGES
 ) -> Iterator[None]:
-    """So many of them, until the block ends."""
-    with ExitStack() as ending:
+    """Keep ``most`` event-stream listeners open during the ``with`` block, as open browser pages would.
+
+    Args:
+        heard: Called with the listener's number and the data of each event.
+    """
+    with ExitStack() as cleanup:
         for number in range(most):
-            ending.callback(Listener(port, partial(heard, number), "/events?page").close)
+            cleanup.callback(Listener(port, partial(heard, number), "/events?page").close)
         time.sleep(1)
         yield
 
 
 def latency_ms(cluster: Cluster) -> Iterator[tuple[str, list[float]]]:
-    """Of each change at each page: since the call that made it, and since that call was answered.
+    """Yield the sorted delays until each listener sees each configuration change, as two labelled lists.
 
-    The change itself is between the two: on a busy disk the call takes long, and the page is not to blame.
+    One list counts from the publish call, and the other from its response. The change itself happens
+    between the two. On a busy disk the call is slow, which is not the fault of the web UI.
     """
     sizes = range(2000, 2000 + CHANGES)
     heard: dict[tuple[int, int], float] = {}
@@ -76,27 +83,38 @@ def latency_ms(cluster: Cluster) -> Iterator[tuple[str, list[float]]]:
 
 
 def share(worker: LabPod, during: Callable[[], object]) -> float:
-    """Of one core, in per cent."""
+    """Return the worker's CPU use while ``during`` runs, in per cent of one core."""
     before, began = cpu_s(worker), time.monotonic()
     during()
     return 100 * (cpu_s(worker) - before) / (time.monotonic() - began)
 
 
 def in_turn(cluster: Cluster, during: Callable[[], object], rounds: int, digits: int) -> tuple[float, float]:
-    """The master's share (without pages, with ten of them), medians."""
+    """Return the master's median CPU use during a workload, without and with ten open pages.
+
+    Args:
+        digits: The number of decimals in the results.
+    """
     master = cluster.who("master")
-    without, having = [], []
+    without, with_pages = [], []
     for _ in range(rounds):
         without.append(share(master, during))
         with pages(master.port):
-            having.append(share(master, during))
-        time.sleep(21)  # a page that has gone counts as there for some 20 s
-    return round(statistics.median(without), digits), round(statistics.median(having), digits)
+            with_pages.append(share(master, during))
+        time.sleep(21)  # a closed page still counts as open for about 20 s
+    return round(statistics.median(without), digits), round(statistics.median(with_pages), digits)
 
 
 @contextmanager
 def load(cluster: Cluster, clients: int, beside: int) -> Iterator[None]:
-    """So many clients write and read, and each is judged, as long as a page is open: ``beside`` are."""
+    """Run the web UI's quorum workload during the ``with`` block.
+
+    Its clients write and read, and their operations are checked, for as long as a page is open.
+
+    Args:
+        clients: The number of workload clients.
+        beside: The number of pages to keep open.
+    """
     master = cluster.who("master")
 
     def order(number: int) -> None:
@@ -111,7 +129,12 @@ def load(cluster: Cluster, clients: int, beside: int) -> Iterator[None]:
 
 
 def heap(cluster: Cluster, jobs: int) -> list[tuple[int, float, int]] | None:
-    """(jobs so far, MB of JavaScript's heap, DOM nodes), each after a collection; None without a browser."""
+    """Measure the memory of the web UI in Chromium while ``jobs`` jobs run after a warm-up.
+
+    Returns:
+        Tuples of jobs so far, JavaScript heap in MB and DOM nodes, each taken after a garbage collection.
+            None if Chromium or Playwright is missing.
+    """
     if (program := browser.found()) is None or find_spec("playwright") is None:
         return None
     from playwright.sync_api import sync_playwright
@@ -136,13 +159,13 @@ def heap(cluster: Cluster, jobs: int) -> list[tuple[int, float, int]] | None:
 
 
 def measure(cluster: Cluster, jobs: int) -> Iterator[tuple[str, object]]:
-    """One figure after the other."""
-    for what, found in latency_ms(cluster):
-        at = {"p50": statistics.median(found), "p95": found[int(len(found) * 0.95)], "most": found[-1]}
+    """Yield the name and the value of each measurement."""
+    for what, delays in latency_ms(cluster):
+        at = {"p50": statistics.median(delays), "p95": delays[int(len(delays) * 0.95)], "most": delays[-1]}
         yield f"latency_ms {what}", {name: round(value, 1) for name, value in at.items()}
     idle = partial(time.sleep, IDLE_S)
-    without, having = in_turn(cluster, idle, 1, digits=2)
-    yield "idle_percent_of_a_core", {"without": without, "with": having}
+    without, with_pages = in_turn(cluster, idle, 1, digits=2)
+    yield "idle_percent_of_a_core", {"without": without, "with": with_pages}
     loaded = {}
     for clients in (1, 4, 8):
         with load(cluster, clients, beside=PAGES):
@@ -150,19 +173,20 @@ def measure(cluster: Cluster, jobs: int) -> Iterator[tuple[str, object]]:
     yield "load_percent_of_a_core", loaded
     cluster.configure(1)
     many_tasks = partial(cluster.patient_upload, form(picture(1)))
-    without, having = in_turn(cluster, many_tasks, ROUNDS, digits=1)
-    yield "job_percent_of_a_core", {"without": without, "with": having}
+    without, with_pages = in_turn(cluster, many_tasks, ROUNDS, digits=1)
+    yield "job_percent_of_a_core", {"without": without, "with": with_pages}
     with load(cluster, 4, beside=1):
-        one, eleven = in_turn(cluster, many_tasks, ROUNDS, digits=1)
-    yield "job_and_load_percent_of_a_core", {"one page": one, "eleven": eleven}
+        one_page, eleven_pages = in_turn(cluster, many_tasks, ROUNDS, digits=1)
+    yield "job_and_load_percent_of_a_core", {"one page": one_page, "eleven": eleven_pages}
     cluster.configure(1024)
     yield "heap", heap(cluster, jobs)
 
 
 def main() -> int:
+    """Start five workers, and print each measurement as a line of JSON."""
     parser = argparse.ArgumentParser(prog="python -m proof.bench.page", description="What the page costs.")
-    told = f"while the heap is measured ({JOBS})"
-    parser.add_argument("--jobs", type=int, default=JOBS, metavar="N", help=told)
+    help_text = f"while the heap is measured ({JOBS})"
+    parser.add_argument("--jobs", type=int, default=JOBS, metavar="N", help=help_text)
     options = parser.parse_args()
     with Cluster.started(os.environ["ZK_HOSTS"], classroom=True) as cluster:
         cluster.settled()

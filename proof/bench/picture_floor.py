@@ -1,7 +1,8 @@
-"""What one process does with a picture, and where to get one: the floor under the worker's figures.
+"""This module generates test images, and processes them in one process as the baseline for the workers.
 
-The floor is what Week 9's program would do without a cluster: decode (Pillow), count (``np.bincount`` by
-bands of the same height), look up, save. It acknowledges nothing, syncs nothing, and has no second copy.
+The baseline does what the Week 9 program would do without a cluster: decode with Pillow, count with
+``np.bincount`` in bands of the workers' height, look up the new values, and save. It does not acknowledge,
+sync or replicate anything.
 """
 
 import io
@@ -20,7 +21,7 @@ Picture = np.ndarray[Any, np.dtype[np.uint8]]
 
 
 def picture(megapixels: float) -> bytes:
-    """A square grey TIFF of about that many megapixels: a slope with noise, 8 bits."""
+    """Return a square 8-bit greyscale TIFF of about this size, which shows a gradient with noise."""
     side = round((megapixels * 1e6) ** 0.5)
     random = np.random.default_rng(10)
     slope = np.linspace(30, 200, side, dtype=np.float32)[None, :]
@@ -31,7 +32,7 @@ def picture(megapixels: float) -> bytes:
 
 
 def photo() -> bytes:
-    """As a phone takes it: a JPEG of 12 megapixels and some 4 MB, soft colours with grain."""
+    """Return a JPEG like a phone's photo: 12 megapixels, about 4 MB, soft colours with grain."""
     random = np.random.default_rng(12)
     colours = Image.fromarray(random.integers(50, 200, (30, 40, 3), np.uint8)).resize((4000, 3000))
     noisy = np.asarray(colours) + random.integers(-12, 13, (3000, 4000, 1), np.int16)
@@ -40,22 +41,23 @@ def photo() -> bytes:
 
 
 def job_in_one_process(source: Path, folder: Path) -> None:
-    """The worker's own job, call by call."""
+    """Run the workers' own equalization job on ``source`` in this process, writing to ``folder``."""
     split = JOB.split(source, folder / "array", BAND)
     data = memoryview((folder / "array").read_bytes())
-    pieces = [data[one.offset : one.offset + one.length] for one in split.pieces]
+    pieces = [data[piece.offset : piece.offset + piece.length] for piece in split.pieces]
     table = JOB.reduce((JOB.map("histograms", piece, b"", split.about) for piece in pieces), split.about)
     new = (JOB.map("equalize", piece, table, split.about) for piece in pieces)
     JOB.finish(table, new, split.about, folder / "out.jpg")
 
 
 def in_one_process(source: Path, target: Path) -> None:
-    """Read, equalize and write one grey picture."""
+    """Read a greyscale image, equalize it, and write it as a TIFF."""
     with Image.open(source) as image:
         Image.fromarray(equalized(np.asarray(image))).save(target, "TIFF")
 
 
 def equalized(pixels: Picture) -> Picture:
+    """Return the pixels after histogram equalization."""
     histogram = np.zeros(256, dtype=np.int64)
     for top in range(0, len(pixels), BAND):
         histogram += np.bincount(pixels[top : top + BAND].ravel(), minlength=256)

@@ -1,7 +1,7 @@
-"""The three protocols, each operation beside its floor and beside the notes' version of it.
+"""This module times each operation of the three protocols against its baseline and its naive version.
 
-A floor is the least that the same promise takes, made bare: by the same handler, through the same sessions.
-Each stands as a class beside its protocol, with its calls one by one.
+A baseline (``floor`` in the code) makes only the calls that the same guarantee requires, with the same
+handler and the same sessions. Each baseline is a class that lists these calls one by one.
 """
 
 import os
@@ -30,7 +30,7 @@ from proof.bench.measuring import PAYLOAD, STEP_S, Cost, Effort, Sessions, done,
 
 _TARGET, _TARGET_SLOW, _TARGET_COPIES = 1.5, 1.2, 2.0
 
-# -- primary-backup: from a payload in the primary's hand to an answer for its user --
+# -- primary-backup: from submitting a payload to the primary's response --
 
 _NOTES_PAIR = (
     "no copy on any disk, no check of the epoch, no outcome on record: what was acknowledged is only in "
@@ -39,32 +39,32 @@ _NOTES_PAIR = (
 
 
 def primary_backup(hosts: str, effort: Effort) -> list[Cost]:
-    """``Primary.submit`` with a live ``Backup`` on another session, each with a folder of its own.
+    """Time ``Primary.submit`` with a live ``Backup``, each with its own session and directory.
 
-    The notes' pair has a root of its own: its backup acknowledges whatever it finds in ``/jobs``.
+    The naive version runs in a separate root znode, because its backup acknowledges everything in ``/jobs``.
     """
     with (
         tempfile.TemporaryDirectory(prefix="bench-") as folder,
         sessions_on(hosts) as sessions,
-        sessions_on(hosts) as of_the_notes,
+        sessions_on(hosts) as naive_sessions,
     ):
         clients = sessions.open(), sessions.open()
         epoch = epoch_of(*clients)
         primary = Primary(clients[0], Disk(Path(folder) / "ours-1"), epoch)
         sessions.started(Backup(clients[1], Disk(Path(folder) / "ours-2"), epoch, "backup"))
-        notes = NotesPrimary(of_the_notes.open(), ack_timeout_s=STEP_S)
-        of_the_notes.started(NotesBackup(of_the_notes.open(), "backup"))
+        naive = NotesPrimary(naive_sessions.open(), ack_timeout_s=STEP_S)
+        naive_sessions.started(NotesBackup(naive_sessions.open(), "backup"))
         kinds = [
             lambda: timed(lambda: primary.submit(str(uuid.uuid4()), PAYLOAD)),
             PairFloor(clients, Path(folder), epoch).sample,
-            lambda: timed(lambda: notes.submit(PAYLOAD)),
+            lambda: timed(lambda: naive.submit(PAYLOAD)),
         ]
         ours_ms, floor_ms, notes_ms = effort.in_turn(kinds)
         return [Cost("primary-backup: write to answer", ours_ms, floor_ms, _TARGET, notes_ms, _NOTES_PAIR)]
 
 
 def epoch_of(primary: Any, backup: Any) -> Epoch:
-    """An epoch as the election makes it, with a seat for each."""
+    """Create election znodes for these two clients, and return an epoch as the election would publish it."""
     for client, seat in ((primary, "seat-1"), (backup, "seat-2")):
         done(client.create_async(f"{paths.ELECTION}/{seat}", b"", ephemeral=True))
     alone = NO_EPOCH.led_by("primary", "seat-1")
@@ -75,15 +75,20 @@ def epoch_of(primary: Any, backup: Any) -> Epoch:
 
 
 class PairFloor:
-    """The least that two disks, two sessions and one-shot watches need for the same promise.
+    """The primary-backup baseline: the minimum work with two disks, two sessions and one-shot watches.
 
-    Why it is fair. Every step of ``_submit`` waits for the one before, in any implementation. A transaction
-    with a check is one round trip, and without it a deposed primary could decide. A copy is made in ``tpool``
-    because a plain fsync would stop every session of the process. What the floor is spared: it runs in one
-    green thread, knows the id that the backup would have to list the children for, digests and compares
-    nothing, and keeps no record that a retry, a crash or a takeover would ask for.
+    The comparison is fair for three reasons. In any implementation, every step of ``_submit`` must wait
+    for the previous one. A transaction with an epoch check is still one round trip, and without the check
+    a deposed primary could decide. Files are written in ``tpool``, because a plain fsync would block every
+    session of the process.
 
-    With an ``upload``, its bytes go to both disks and to a shared folder, too.
+    The baseline omits the rest. It runs in one green thread, and knows the id that a real backup finds by
+    listing children. It computes and compares no digests, and keeps no record for retries, crashes or
+    takeovers.
+
+    Args:
+        clients: The ZooKeeper clients of the primary and the backup.
+        upload: If given, these bytes are also written to both disks and to a shared directory.
     """
 
     _ROOT = "/floor"
@@ -101,6 +106,7 @@ class PairFloor:
         done(self._primary.create_async(self._ROOT))
 
     def sample(self) -> float:
+        """Perform one transaction and return how many seconds it took."""
         job_id = str(uuid.uuid4())
         done(self._backup.get_children_async(self._ROOT, watch=self._heard.put))
         return timed(lambda: self._submit(job_id, f"{self._ROOT}/{job_id}"))
@@ -118,7 +124,7 @@ class PairFloor:
         self._create(self._primary, f"{job}/outcome", b"committed")
 
     def _keep(self, disk: Path, job_id: str, payload: bytes) -> None:
-        """In a thread."""
+        """Write the files of one disk. This runs in a thread."""
         if self._upload is not None:
             _copy(disk, f"{job_id}.upload", self._upload)
             if disk == self._disks[0]:
@@ -133,7 +139,7 @@ class PairFloor:
 
 
 def _copy(folder: Path, name: str, payload: bytes) -> None:
-    """A file that is there whole or not at all, and stays: four calls to the disk, and nothing else."""
+    """Write a file atomically and durably with the fewest disk operations: write, fsync, rename, fsync."""
     handle, temporary = tempfile.mkstemp(dir=folder)
     os.write(handle, payload)
     os.fsync(handle)
@@ -144,7 +150,7 @@ def _copy(folder: Path, name: str, payload: bytes) -> None:
     os.close(handle)
 
 
-# -- the replicated register, N=5, W=3, R=3: read and write, all well and with one replica slow --
+# -- the quorum register, N=5, W=3, R=3: read and write, healthy and with one slow replica --
 
 QUORUM = Quorum()
 Acts: TypeAlias = dict[str, Callable[[], object]]  # by their names
@@ -160,17 +166,18 @@ _NOTES_SLOW_SAMPLES = 2  # of some four seconds each
 
 
 def quorum(hosts: str, effort: Effort) -> list[Cost]:
+    """Time a register's write and read, with healthy replicas and with one slow replica."""
     with sessions_on(hosts) as sessions:
-        # Hosts, and the sessions that reach them through their links. All but the slow rows go without a
-        # link, which would cost ours and the floor the same, and so make the ratio look better than it is.
+        # Only the rows with a slow replica send their requests through links. A link adds the same time to
+        # the protocol and to the baseline, which would make the ratio look better than it is.
         links = [sessions.link() for _ in range(QUORUM.n)]
         serve([sessions.open(link) for link in links], QUORUM.n, sessions)
         direct = [sessions.open() for _ in links]
         floor = QuorumFloor("floor", direct)
         ours, notes = acts(Register, "ours", direct), acts(NotesRegister, "notes", direct)
         rows = []
-        for act, bare, loses in (("write", floor.write, _NOTES_WRITE), ("read", floor.read, _NOTES_READ)):
-            kinds = [partial(timed, one) for one in (ours[act], bare, notes[act])]
+        for act, baseline, loses in (("write", floor.write, _NOTES_WRITE), ("read", floor.read, _NOTES_READ)):
+            kinds = [partial(timed, operation) for operation in (ours[act], baseline, notes[act])]
             ours_ms, floor_ms, notes_ms = effort.in_turn(kinds)
             rows.append(Cost(f"quorum {act}", ours_ms, floor_ms, _TARGET, notes_ms, loses))
         linked = [sessions.open(link) for link in links]
@@ -184,14 +191,20 @@ def acts(
     clients: Sequence[Any],
     quorum: Quorum = QUORUM,
 ) -> Acts:
-    """Of a new register. The notes' asks all, stores at one after the other, and waits for every one."""
+    """Create a register, and return its "write" and "read" operations by name.
+
+    The naive version queries all replicas, writes to them one after another, and waits for every response.
+
+    Args:
+        clients: The ZooKeeper client for each replica.
+    """
     register = protocol(Replicas(object_id, clients), quorum, timeout_s=STEP_S)
     register.create()
     return {"write": partial(register.write, PAYLOAD), "read": register.read}
 
 
 def serve(clients: Sequence[Any], replicas: int, sessions: Sessions) -> None:
-    """Host this many replicas, shared by these sessions; returns when all are served."""
+    """Start this many replica hosts, spread over the clients, and wait until all are registered."""
     for index in range(1, replicas + 1):
         sessions.started(ReplicaHost(clients[index % len(clients)], index, f"host-{index}"))
     deadline = zk.Deadline(STEP_S)
@@ -200,17 +213,17 @@ def serve(clients: Sequence[Any], replicas: int, sessions: Sessions) -> None:
 
 
 def _with_one_slow(ours: Acts, notes: Acts, link: Link, effort: Effort) -> list[Cost]:
-    """Our own with a slow replica, over our own without: a quorum should not feel its slowest member."""
+    """Compare the full version with and without a slow replica. A quorum should not wait for it."""
     took = {(act, slow): list[float]() for act in ours for slow in (True, False)}
     blocks = -(-effort.samples // (2 * _BLOCK))
-    block = -(-effort.samples // (2 * blocks))  # half as many as of the others: each block is waited out
+    block = -(-effort.samples // (2 * blocks))  # half the usual samples, because each block ends with a wait
     for slow in [False, *[True, False] * blocks]:  # the first one warms up
         link.slow(_SLOW_S if slow else 0.0)
         for _ in range(block):
             for act, perform in ours.items():
                 took[act, slow].append(timed(perform))
         link.slow(0.0)
-        eventlet.sleep(3 * _SLOW_S if slow else 0.0)  # what the slow replica still owes arrives
+        eventlet.sleep(3 * _SLOW_S if slow else 0.0)  # wait for the slow replica's outstanding responses
     link.slow(_SLOW_S)
     samples = range(effort.times(_NOTES_SLOW_SAMPLES))
     notes_ms = {act: median_ms([timed(perform) for _ in samples]) for act, perform in notes.items()}
@@ -225,12 +238,14 @@ def _with_one_slow(ours: Acts, notes: Acts, link: Link, effort: Effort) -> list[
 
 
 class QuorumFloor:
-    """The rounds that any quorum protocol must make, through the same five sessions.
+    """The quorum baseline: the rounds that any quorum protocol needs, on the same sessions.
 
-    A checked get is the protocol's own: a transaction with a check that the host lives, and a get pipelined
-    behind it on the same session. A plain get may come from a follower that lags. A checked set is one
-    transaction. Both fan out as the protocol does. What the floor is spared: versions, the choice of the
-    newest, a green thread for each replica, and everything that goes on when an answer doesn't come.
+    A checked get is the same as in the protocol: a transaction that checks that the host is alive, with a
+    get pipelined behind it on the same session. A plain get could be served by a lagging follower. A
+    checked set is one transaction. Both fan out as in the protocol.
+
+    The baseline omits versions, choosing the newest value, a green thread per replica, and all handling of
+    missing responses.
     """
 
     def __init__(self, object_id: str, clients: Sequence[Any], quorum: Quorum = QUORUM) -> None:
@@ -240,12 +255,14 @@ class QuorumFloor:
         Replicas(object_id, clients).create(PAYLOAD, zk.Deadline(STEP_S))
 
     def read(self) -> None:
+        """Make a checked get at R random replicas."""
         asked = [self._checked_get(index) for index in random.sample(sorted(self._clients), self._quorum.r)]
         for check, got in asked:
             zk.committed(done(check))
             done(got)
 
     def write(self) -> None:
+        """Read as for a version, then send a checked set to all replicas and wait for W responses."""
         self.read()  # for the greatest counter
         answered: Any = queue.LightQueue()
         for index in self._clients:
@@ -275,7 +292,10 @@ _COPIES = 5
 
 
 def configuration(hosts: str, effort: Effort) -> list[Cost]:
-    """Ours and the notes' publisher, whose set is blind, are heard by the same five copies."""
+    """Time a configuration change until five replicas have applied it.
+
+    The full publisher and the naive publisher, whose set is unconditional, use the same five replicas.
+    """
     with sessions_on(hosts) as sessions:
         publisher, listeners = sessions.open(), [sessions.open() for _ in range(_COPIES)]
         applied: Any = queue.LightQueue()
@@ -306,20 +326,14 @@ def configuration(hosts: str, effort: Effort) -> list[Cost]:
 
 
 def converged(mzxid: int, applied: Any, copies: int) -> None:
-    """Wait until so many copies have told the queue ``applied`` that they have this version."""
+    """Wait until ``copies`` replicas have reported this version to the queue ``applied``."""
     for _ in range(copies):
         while applied.get(timeout=STEP_S).mzxid != mzxid:
-            pass  # an older one, late
+            pass  # a late report of an older version
 
 
 class CopiesFloor:
-    """What five copies can't do without, in one process as ours; and, as a yardstick, much less.
-
-    five    a get by the publisher (so that two at once lose nothing), a set, five watches that fire,
-            five gets; the protocol adds parsing, comparing versions, and announcing what was applied
-    one     a raw set, until one raw watch fires in one other session, which then knows that something
-            has changed, but not what: the shortest possible word from one process to another
-    """
+    """Two baselines for publishing a configuration, in one process like the measured protocol."""
 
     _PATH, _VALUE = "/floor-config", b'{"chunk_size": 2}'
 
@@ -331,6 +345,11 @@ class CopiesFloor:
         done(publisher.create_async(self._PATH))
 
     def one(self) -> float:
+        """Time a raw set until one watch fires in one other session, and return the seconds.
+
+        That session then knows that something has changed, but not what. This is the shortest possible
+        signal between two processes, and serves only as a yardstick.
+        """
         listener = self._listeners[next(self._turn) % _COPIES]  # each on its server
         done(listener.get_async(self._PATH, watch=self._heard.put))
 
@@ -341,8 +360,13 @@ class CopiesFloor:
         return timed(set_until_heard)
 
     def five(self) -> float:
+        """Time the minimum work for five replicas, and return the seconds.
+
+        The work is a get by the publisher (so that concurrent publishers lose no change), a set, five
+        watch events and five gets. The protocol adds parsing, version comparison and announcements.
+        """
         for listener in self._listeners:
-            done(listener.get_async(self._PATH, watch=lambda event, its=listener: self._heard.put(its)))
+            done(listener.get_async(self._PATH, watch=lambda event, client=listener: self._heard.put(client)))
 
         def set_until_all_have_it() -> None:
             done(self._publisher.get_async(self._PATH))

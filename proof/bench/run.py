@@ -1,4 +1,4 @@
-"""The whole bench: section after section, and what is done with what came out."""
+"""This module runs the benchmark sections in order, then prints and saves their results."""
 
 import os
 import platform
@@ -35,17 +35,25 @@ _WORKERS: Mapping[str, Callable[[Cluster, Effort], Measured]] = {
     "worker": worker_speed.others,
     "history": worker_speed.history,
 }
-# What ends a section, and not the bench.
+# These errors end one section, but not the whole run.
 _LEFT_OUT: tuple[type[Exception], ...] = (
     LessonError, WorkersError, OSError, Empty, zk.TransactionFailed, *zk.NO_REPLY
 )  # fmt: skip
 
 
 def measure(hosts: str, options: Namespace) -> str:
-    """Measure and tell; "held" also where a target is missed, since a busy machine misses some."""
+    """Run the selected sections and print the report.
+
+    Returns:
+        "in doubt" if a section could not be measured, and otherwise "held". A missed target still gives
+            "held", because a busy machine misses some targets.
+
+    Raises:
+        BadSettingError: An output file cannot be written.
+    """
     report, effort = Measurements(options.samples, _machine()), Effort(options.samples)
     try:
-        zk.disconnect(zk.connect(hosts, session_timeout_s=10))  # said now, and not section by section
+        zk.disconnect(zk.connect(hosts, session_timeout_s=10))  # fail once, not in every section
         try:
             for name in options.only:
                 if name in _PROTOCOLS:
@@ -65,7 +73,7 @@ def measure(hosts: str, options: Namespace) -> str:
 
 
 def _of_workers(hosts: str, names: list[str], effort: Effort, report: Measurements) -> Measured:
-    """These sections, on one cluster. Raises what ends a section, where its processes don't come up."""
+    """Run these sections on one cluster. Raises an error in ``_LEFT_OUT`` if its workers do not start."""
     with Cluster.started(hosts) as cluster:
         cluster.settled()
         cluster.configure(1024)
@@ -75,8 +83,8 @@ def _of_workers(hosts: str, names: list[str], effort: Effort, report: Measuremen
 
 
 def _section(name: str, measure: Callable[[], Measured], report: Measurements) -> None:
-    """One section; what keeps it from its end is said in the report, and the next one is measured."""
-    os.sync()  # else ZooKeeper's log waits for what the last section has written
+    """Run one section. If it fails, note that in the report so that the next section can run."""
+    os.sync()  # otherwise ZooKeeper's log waits behind the previous section's writes
     began = time.monotonic()
     try:
         report.take(measure())
@@ -86,7 +94,7 @@ def _section(name: str, measure: Callable[[], Measured], report: Measurements) -
 
 
 def _write(options: Namespace, report: Measurements) -> None:
-    """The files that were asked for."""
+    """Write the output files that the options request."""
     files: dict[Path, str] = {}
     if options.into is not None:
         files[options.into / "bench.txt"] = report.as_text() + "\n"
@@ -101,7 +109,7 @@ def _write(options: Namespace, report: Measurements) -> None:
 
 
 def _machine() -> dict[str, object]:
-    """What a reader of the figures wants to know of the place where they were measured."""
+    """Return the facts about this machine that are needed to interpret the results."""
     return {
         "date": datetime.now(UTC).strftime("%Y-%m-%d %H:%M UTC"),
         "cores": os.cpu_count() or 0,
@@ -112,5 +120,5 @@ def _machine() -> dict[str, object]:
 
 
 def _load() -> float:
-    """Of the last minute: how many processes wanted a core, ours and others'."""
+    """Return the one-minute load average, which includes unrelated processes."""
     return round(os.getloadavg()[0], 2)

@@ -1,6 +1,7 @@
-"""``python -m proof.bench.tab``: from the click on a link to the first verdict, in seconds and bytes.
+"""This module measures the time and bytes that the in-browser version needs to reach its first verdict.
 
-``make site`` has made the site. Each time the browser is new, and has nothing in its cache.
+Build the site with ``make site``, then run ``python -m proof.bench.tab``. Each repetition starts a new
+browser with an empty cache.
 """
 
 import statistics
@@ -24,7 +25,11 @@ TIMES = 5
 
 @contextmanager
 def served(folder: Path) -> Iterator[tuple[str, list[int]]]:
-    """As by ``python -m http.server``. Yields the address, and the sizes of the files that were sent."""
+    """Serve a directory over HTTP during the ``with`` block, as ``python -m http.server`` would.
+
+    Yields:
+        The base URL, and a list that collects the sizes of the files sent.
+    """
     sent: list[int] = []
 
     class Files(SimpleHTTPRequestHandler):
@@ -41,6 +46,7 @@ def served(folder: Path) -> Iterator[tuple[str, list[int]]]:
 
 
 def main() -> int:
+    """Run the benchmark and print the medians. Return 1 if Chromium or the site is missing, otherwise 0."""
     program = browser.found()
     if program is None or not SITE.is_dir():
         print(browser.REMEDY if program is None else "there is no site yet: make site", file=sys.stderr)
@@ -57,7 +63,7 @@ def main() -> int:
             tab.locator("#verdict", has_text="VERDICT held").wait_for(timeout=300_000)
             seconds.append(time.monotonic() - began)
             processes = window.new_browser_cdp_session().send("SystemInfo.getProcessInfo")["processInfo"]
-            spent.append(sum(one["cpuTime"] for one in processes))
+            spent.append(sum(process["cpuTime"] for process in processes))
             travelled = sum(sent)
             window.close()
     took, busy = statistics.median(seconds), statistics.median(spent)

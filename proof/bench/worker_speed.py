@@ -1,4 +1,4 @@
-"""Five worker processes: how uploads grow, what they cost idle, and how long a new master takes."""
+"""This module benchmarks five worker processes: the scaling of uploads, the idle cost, and failover time."""
 
 import json
 import signal
@@ -26,7 +26,7 @@ from proof.mutants import TOP
 
 # -- pictures, from the upload to the result; the floor is one process and no cluster --
 
-# Megapixels -> (samples, warm-up): memory that is fresh from the system is slow.
+# Megapixels -> (samples, warm-up runs). Warm-up is needed because newly allocated memory is slow.
 _PICTURES = {1: (10, 11), 4: (5, 3), 12: (3, 2), 40: (3, 2), 75: (3, 3)}
 _PICTURES_LIMIT = (
     "Processor time: every byte is decoded, checked, mapped and copied to two disks by processes that share "
@@ -35,6 +35,7 @@ _PICTURES_LIMIT = (
 
 
 def pictures(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
+    """Time images of increasing size from upload to result, against a single process."""
     took = {size: _picture_s(cluster, size, effort) for size in effort.loads(tuple(_PICTURES))}
     ours, floor = ({size: both[which] for size, both in took.items()} for which in (0, 1))
     figures = [
@@ -42,10 +43,15 @@ def pictures(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
         Figure("one process, 1 MP", floor[1], "s", 0.2),
     ]
     if 75 in ours:
-        alone = floor[75]
+        single_process_s = floor[75]
         figures += [
-            Figure("upload to done, 75 MP", ours[75], "s", 1.5 * alone),
-            Figure(f"the same, over one process ({alone:.2f} s)", ours[75] / alone, "x", 1.5),
+            Figure("upload to done, 75 MP", ours[75], "s", 1.5 * single_process_s),
+            Figure(
+                f"the same, over one process ({single_process_s:.2f} s)",
+                ours[75] / single_process_s,
+                "x",
+                1.5,
+            ),
             Figure("largest worker's peak, 75 MP", cluster.peak_mib(), "MiB", 400),
         ]
     lines = (
@@ -57,18 +63,18 @@ def pictures(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
 
 
 def _picture_s(cluster: Cluster, megapixels: int, effort: Effort) -> tuple[float, float]:
-    """Medians in seconds: the cluster's, one process's."""
+    """Return the median seconds for one image size: of the cluster, and of a single process."""
     data = picture(megapixels)
     body = form(data)
     with tempfile.TemporaryDirectory(prefix="bench-") as folder:
         source, target = Path(folder) / "in.tif", Path(folder) / "out.tif"
         source.write_bytes(data)
         ours = partial(cluster.patient_upload, body)
-        alone = partial(timed, partial(in_one_process, source, target))
+        single_process = partial(timed, partial(in_one_process, source, target))
         samples, warm_up = _PICTURES[megapixels]
-        for _ in range(effort.times(warm_up) - 1):  # the cluster's memory alone is cold for so long
+        for _ in range(effort.times(warm_up) - 1):  # only the cluster needs this much warm-up
             ours()
-        ours_ms, floor_ms = effort.in_turn([ours, alone], samples, 1)
+        ours_ms, floor_ms = effort.in_turn([ours, single_process], samples, 1)
     return ours_ms / 1000, floor_ms / 1000
 
 
@@ -78,7 +84,7 @@ _TEXT = b"the quick brown fox jumps over the lazy dog\n" * 233
 _CROWDS = (1, 8, 30)
 _CLASS = 30
 _CROWD_S = 5.0
-_SMALL_SAMPLES = 15  # beside the floor; each takes as long as its job
+_SMALL_SAMPLES = 15  # for the comparison with the baseline; each waits for its job
 _SMALL_LIMIT = (
     "The master's interpreter, which receives, hashes and answers, and cuts, offers and finishes each job "
     "meanwhile; then ZooKeeper's commits, nine for an upload and its job of one task, one after another."
@@ -87,7 +93,7 @@ _SMALL_LIMIT = (
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """One upload: when it was sent, acknowledged and done, in seconds by one clock."""
+    """The times at which one upload was sent, acknowledged and done, by ``time.perf_counter()``."""
 
     began: float
     acknowledged: float
@@ -95,13 +101,15 @@ class Sent:
 
 
 def small_uploads(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
+    """Measure the latency and throughput of 10 kB uploads from 1, 8 and 30 concurrent clients."""
     ours_ms, floor_ms = _beside_its_floor(cluster, effort)
     seen = {clients: _crowd(cluster, clients, effort.seconds(_CROWD_S)) for clients in _CROWDS}
     rate = {load: len(sent) / _all_s(sent, "done") for load, sent in seen.items()}  # no job is left to do
     lines = []
     for what in ("acknowledged", "done"):
         took = {
-            load: median_ms([getattr(one, what) - one.began for one in sent]) for load, sent in seen.items()
+            load: median_ms([getattr(upload, what) - upload.began for upload in sent])
+            for load, sent in seen.items()
         }
         lines.append(series(what, took, lambda load, _: rate[load]))
     load, unit = "clients uploading 10 kB", "milliseconds an upload"
@@ -113,7 +121,7 @@ def small_uploads(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
 
 
 def _beside_its_floor(cluster: Cluster, effort: Effort) -> tuple[float, float]:
-    """Milliseconds until one upload is acknowledged, no job being under way, and those of the bare chain."""
+    """Return the milliseconds until an idle cluster acknowledges an upload, and those of the baseline."""
     cluster.settled()
     with (
         tempfile.TemporaryDirectory(prefix="bench-") as folder,
@@ -132,7 +140,7 @@ def _beside_its_floor(cluster: Cluster, effort: Effort) -> tuple[float, float]:
 
 
 def photos(cluster: Cluster, effort: Effort) -> list[Figure]:
-    """A class's, all sent at once; one process does the same job for as many."""
+    """Time a whole class uploading photos at once, against one process that runs as many jobs."""
     students, data = effort.times(_CLASS), photo()
     with tempfile.TemporaryDirectory(prefix="bench-") as folder:
         (source := Path(folder) / "in.jpg").write_bytes(data)
@@ -148,9 +156,9 @@ def photos(cluster: Cluster, effort: Effort) -> list[Figure]:
 
 
 def _crowd(cluster: Cluster, clients: int, seconds: float, body: bytes | None = None) -> list[Sent]:
-    """A thread for each client; one event stream tells all of them what is done. Raises InDoubt."""
+    """Upload from one thread per client, all sharing one event stream. Raises InDoubt."""
     cluster.settled()
-    sent, least = list[Sent](), 1 if body else 2  # of one text nothing could be told
+    sent, least = list[Sent](), 1 if body else 2  # a single text is too small a sample
     with ThreadPoolExecutor(clients) as crowd, closing(Ends(cluster.who("master"))) as ends:
         until = time.monotonic() + seconds
 
@@ -163,8 +171,8 @@ def _crowd(cluster: Cluster, clients: int, seconds: float, body: bytes | None = 
 
 
 def _all_s(sent: Sequence[Sent], what: str) -> float:
-    """From when the first was sent until the last is "acknowledged", or "done"."""
-    return float(max(getattr(one, what) for one in sent) - min(one.began for one in sent))
+    """Return the seconds from the first send until the last upload is "acknowledged" or "done"."""
+    return float(max(getattr(upload, what) for upload in sent) - min(upload.began for upload in sent))
 
 
 def _upload(cluster: Cluster, ends: Ends, body: bytes | None = None) -> Sent:
@@ -179,7 +187,7 @@ def _upload(cluster: Cluster, ends: Ends, body: bytes | None = None) -> Sent:
 
 # The 1,000 rows of a picture of one megapixel: tasks -> rows per map task. There are two phases.
 _TASKS = {20: 100, 80: 25, 200: 10, 500: 4, 2000: 1}
-# Each of 2,000 takes long, and holds thousands of tasks that vary little: one is enough.
+# A job of 2,000 tasks is slow and already averages over many similar tasks, so one sample is enough.
 _TASKS_SAMPLES = {20: 3, 80: 3, 200: 2, 500: 1, 2000: 1}
 _TASKS_LIMIT = (
     "ZooKeeper's commits: a task is a claim and a result, one transaction each, and the ensemble orders one "
@@ -188,6 +196,7 @@ _TASKS_LIMIT = (
 
 
 def tasks(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
+    """Measure the time per task when the same image is split into more and more tasks."""
     body = form(picture(1))
     cluster.patient_upload(body)
     each_ms = {}
@@ -204,15 +213,16 @@ def tasks(cluster: Cluster, effort: Effort) -> list[Figure | Growth]:
     return [Figure(f"a task of 2,000 ({each_ms[2000]:.1f} ms) over one of 20", over, "x", 1.5), growth]
 
 
-# -- idle, over a long day, and when the master goes --
+# -- idle cost, resource growth and failover --
 
 _LONG_DAY = 20
 _IDLE_S = 8.0
-# What the last job has left in ZooKeeper, thousands of tasks perhaps, is removed after its end.
+# A pause in which the last job's znodes, perhaps thousands of tasks, are removed.
 _TIDIED_S = 3.0
 
 
 def others(cluster: Cluster, effort: Effort) -> list[Figure]:
+    """Measure the idle cost, the growth of resource use over many uploads, and the failover times."""
     return [
         *_idle(cluster, max(1.0, effort.seconds(_IDLE_S))),
         *_long_day(cluster, effort.times(_LONG_DAY // 2)),
@@ -223,7 +233,7 @@ def others(cluster: Cluster, effort: Effort) -> list[Figure]:
 
 def _idle(cluster: Cluster, seconds: float) -> list[Figure]:
     def spent() -> tuple[float, float, int]:
-        """The clock, the workers' processor time, and packets that the servers have received from all."""
+        """Return the time, the workers' CPU time, and the servers' count of received packets."""
         received = sum(ask(server).received for server in cluster.hosts.split(","))
         return time.monotonic(), sum(map(cpu_s, cluster.workers.all)), received
 
@@ -238,7 +248,7 @@ def _idle(cluster: Cluster, seconds: float) -> list[Figure]:
 
 
 def _long_day(cluster: Cluster, half: int) -> list[Figure]:
-    """20 uploads of 12 MP: what is there after the 20th, over what was there after the tenth."""
+    """Upload ``half`` images of 12 MP twice, and return how resource use grew during the second half."""
     body = form(picture(12))
     seen = []
     for _ in range(2):
@@ -247,23 +257,27 @@ def _long_day(cluster: Cluster, half: int) -> list[Figure]:
         time.sleep(1)
         seen.append(cluster.footprint())
     grown = [after - before for before, after in zip(*seen, strict=True)]
-    told = (("largest worker", "MiB", 20), ("znodes beside records", "", 0), ("files beside results", "", 0))
+    limits = (
+        ("largest worker", "MiB", 20),
+        ("znodes beside records", "", 0),
+        ("files beside results", "", 0),
+    )
     return [
         Figure(f"{2 * half} uploads of 12 MP: {what} grew by", growth, unit, most)
-        for growth, (what, unit, most) in zip(grown, told, strict=True)
+        for growth, (what, unit, most) in zip(grown, limits, strict=True)
     ]
 
 
-# -- a new master after much was done: seconds from SIGKILL of the old one until an upload is acknowledged --
+# -- failover after many jobs: seconds from SIGKILL of the master until an upload is acknowledged --
 
 _ENDED = (1_000, 25_000)
-# A session of six seconds has to end first. What history adds: at most so much.
+# The target includes the expiry of a six-second session. The second value limits what the history may add.
 _MOST_S, _MOST_MORE_S = 15.0, 2.0
 _STEP_S = 60.0
 
 
 def history(cluster: Cluster, effort: Effort) -> list[Figure]:
-    """With 0, 1,000 and 25,000 jobs that have ended before."""
+    """Measure the failover time after 0, 1,000 and 25,000 finished jobs."""
     upload = form(b"a text of a few words\n", "text.txt", job="wordcount")
     took_s: dict[int, float] = {}
     jobs: list[dict[str, bytes]] = []
@@ -285,24 +299,30 @@ def history(cluster: Cluster, effort: Effort) -> list[Figure]:
 
 
 def _ended(number: int, records: Mapping[str, str]) -> dict[str, bytes]:
-    """The znodes of a job that has ended, as a release stores them."""
+    """Return the znodes of a finished job, in the format of a released version."""
     job = {"id": str(uuid.uuid4()), "name": f"text-{number}.txt", "number": number, "page": number // PAGE}
     return {path % job: (data % job).encode() for path, data in records.items()}
 
 
 def add(client: Any, jobs: list[dict[str, bytes]], until: int) -> None:
-    """More jobs that have ended, until there are so many of ours; on pages of their own, below all others."""
+    """Create records of finished jobs until ``jobs`` has ``until`` entries.
+
+    The records go on their own history pages, below those of all real jobs.
+
+    Args:
+        jobs: The znodes of each job that has been added. The list is extended in place.
+    """
     records = json.loads((TOP / "proof/simulation/worlds/released.json").read_text(encoding="utf-8"))["10.1"]
     while len(jobs) < until:
         page = len(jobs) // PAGE
         batch = [_ended(number, records) for number in range(len(jobs), min(until, (page + 1) * PAGE))]
         deadline = zk.Deadline(_STEP_S)
-        jobs += batch  # before, since what gets no reply may be there, and has to be removed
+        jobs += batch  # first, because a request without a response may still need clean-up
         zk.insist(client, partial(_add_page, client, page, batch, deadline), deadline)
 
 
 def _add_page(client: Any, page: int, batch: list[dict[str, bytes]], deadline: zk.Deadline) -> None:
-    """Once: what got no reply may have happened."""
+    """Create one page of records unless an earlier attempt, which got no response, has done so."""
     zk.wait(client.ensure_path_async(paths.history_page(page)), deadline)
     if zk.wait(client.exists_async(next(iter(batch[0]))), deadline):
         return
@@ -313,7 +333,7 @@ def _add_page(client: Any, page: int, batch: list[dict[str, bytes]], deadline: z
 
 
 def remove(client: Any, jobs: Sequence[dict[str, bytes]]) -> None:
-    """Remove what has been added; others' entries on the same pages stay."""
+    """Delete the records that :func:`add` created. Other entries on the same pages are kept."""
     for begin in range(0, len(jobs), PAGE):
         doomed, deadline = [*chain(*jobs[begin : begin + PAGE])], zk.Deadline(_STEP_S)
         zk.insist(client, partial(zk.delete_all, client, doomed, deadline), deadline)

@@ -1,10 +1,13 @@
-"""``make chaos``: five workers and three servers under load, a nemesis out of a seed; then all is checked.
+"""This package implements ``make chaos``, a randomized fault-injection test on real processes.
 
-chaos_site  the workers behind links of their own, the servers, a disk that can be filled; what may not stay
-loads       uploads with known results, changes of the configuration, a register, a primary-backup trio
-harms       two lists of harms
-audit       what must have been kept: pure functions
-chaos_run   one run, what is said of it, and what is left of one that broke something
+Five workers and three ZooKeeper servers run under load while a seeded nemesis injects faults. Afterwards
+the histories, results and leftovers are checked.
+
+chaos_site  the workers with their links, the servers, a disk that can be filled, and the search for leaks
+loads       the workloads: uploads with known results, configuration changes, a primary-backup group
+harms       the two sets of faults
+audit       the final checks, which do not change anything
+chaos_run   one run, its report, and the files that are saved after a violation
 """
 
 import argparse
@@ -21,6 +24,7 @@ MINUTES = 2.0
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options of ``python -m proof chaos`` to the parser."""
     add, kind = parser.add_argument, number_of("minutes", 0.1, 24.0 * 60)
     add("--minutes", type=kind, default=MINUTES, metavar="M", help=f"how long ({MINUTES:g})")
     add("--seed", type=int, default=time.time_ns() % 100_000, metavar="N", help="of all choices")
@@ -28,16 +32,17 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def measure(hosts: str, options: argparse.Namespace) -> str:
+    """Run the chaos test on the ensemble at ``hosts``, print the report and return the verdict's outcome."""
     from proof.chaos.chaos_run import as_json, chaos, keep, lines
 
     folder = Path(f"chaos-{options.seed}-{time.strftime('%H%M%S')}")
     print(f"chaos: {options.minutes:g} min, seed {options.seed}", file=sys.stderr, flush=True)
-    found = chaos(hosts, 60 * options.minutes, options.seed, folder)
-    print(json.dumps(as_json(found)) if options.json else "\n".join(lines(found)))
-    if found.violations or found.broke_off:
-        again = command("chaos", f"--minutes {options.minutes:g} --seed {options.seed}")
-        kept = keep(found, folder, again).resolve()
-        print(f"{kept} has the histories, logs and timelines", file=sys.stderr)
+    report = chaos(hosts, 60 * options.minutes, options.seed, folder)
+    print(json.dumps(as_json(report)) if options.json else "\n".join(lines(report)))
+    if report.violations or report.broke_off:
+        repeat_command = command("chaos", f"--minutes {options.minutes:g} --seed {options.seed}")
+        saved_in = keep(report, folder, repeat_command).resolve()
+        print(f"{saved_in} has the histories, logs and timelines", file=sys.stderr)
     if not options.json:
-        print(f"VERDICT {found.verdict.outcome}: {found.verdict.sentence}")
-    return found.verdict.outcome
+        print(f"VERDICT {report.verdict.outcome}: {report.verdict.sentence}")
+    return report.verdict.outcome

@@ -1,7 +1,7 @@
-"""What a chaos run must have kept: pure functions over what was seen.
+"""This module checks the observations of a chaos run against the guarantees. It does not change anything.
 
-Each rule says which promise it checks. A violation is a sentence that names the guilty; what
-stays unknown is not one.
+Each check names the guarantee that it covers, and each violation names the upload, task or operation at
+fault. An outcome that remains unknown is not a violation.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -20,11 +20,17 @@ from proof.common.patience import Ending, Found
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """A promise that was broken: by name, and in a sentence."""
+    """A violated guarantee.
+
+    Attributes:
+        promise: The name of the guarantee.
+        sentence: A description of the violation.
+        job_id: The affected transaction, where a caller needs to know it.
+    """
 
     promise: str
     sentence: str
-    job_id: str | None = None  # of which transaction, where that is asked
+    job_id: str | None = None
 
     def __str__(self) -> str:
         return f"{self.promise}: {self.sentence}"
@@ -32,7 +38,13 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class Upload:
-    """One upload, the reply that its client got, and what was found of it in the end."""
+    """The record of one upload.
+
+    Attributes:
+        kind: The name of the job, for example "equalize".
+        ending: The outcome that the client saw.
+        found: The state in which the job was last observed.
+    """
 
     job_id: str
     kind: str
@@ -42,19 +54,29 @@ class Upload:
 
 @dataclass(frozen=True, slots=True)
 class TaskSeen:
-    """A task's record and its result, read together."""
+    """A task's record and its result, read together.
+
+    Attributes:
+        task: The task's name in messages.
+        attempt: The number of the last claim.
+        by: The worker that made the last claim.
+        claimed_zxid: The zxid of the last claim.
+        done_zxid: The zxid at which the result was stored.
+        done_attempt: The number of the claim that the result names.
+        done_by: The worker that the result names.
+    """
 
     task: str
-    attempt: int  # the number of the last claim
-    by: str  # who made it
+    attempt: int
+    by: str
     claimed_zxid: int
-    done_zxid: int  # of the result
-    done_attempt: int  # the claim that the result names
+    done_zxid: int
+    done_attempt: int
     done_by: str
 
 
 def of_uploads(uploads: Iterable[Upload]) -> Iterator[Violation]:
-    """An upload that was answered "stored" has the right result; a refused one leaves nothing."""
+    """Yield a violation for each upload that is lost, has a wrong result, or exists despite a refusal."""
     for upload in uploads:
         name = f"{upload.kind} {upload.job_id[:8]}"
         if upload.ending == "stored" and upload.found not in ("right", "unknown"):
@@ -66,9 +88,10 @@ def of_uploads(uploads: Iterable[Upload]) -> Iterator[Violation]:
 
 
 def of_tasks(seen: Iterable[TaskSeen]) -> Iterator[Violation]:
-    """A result is its task's last claimant's: a fenced-off claimant counts for nothing.
+    """Yield a violation for each result that a fenced-off claimant stored.
 
-    A claim that came after the result (its claimant had looked before) changes nothing any more.
+    A result must come from the task's last claimant. A claim that was made after the result was stored is
+    harmless: its claimant had checked the task before the result existed.
     """
     for task in seen:
         last, counted = (task.attempt, task.by), (task.done_attempt, task.done_by)
@@ -81,7 +104,11 @@ def of_tasks(seen: Iterable[TaskSeen]) -> Iterator[Violation]:
 
 
 def of_acks(acks: Mapping[str, int]) -> Iterator[Violation]:
-    """A payload that was answered "stored" is on two disks (Alsberg & Day 1976), by how many it is on."""
+    """Yield a violation for each acknowledged payload that is not on two disks (Alsberg & Day 1976).
+
+    Args:
+        acks: For each transaction, the number of disks that held its payload when it was acknowledged.
+    """
     for transaction, disks in acks.items():
         if disks < 2:
             sentence = f"{transaction} was acknowledged with {disks} copies on disk"
@@ -91,7 +118,13 @@ def of_acks(acks: Mapping[str, int]) -> Iterator[Violation]:
 def of_histories(
     registers: History, transactions: History, configuration: History
 ) -> Iterator[tuple[str, Verdict]]:
-    """Each history by its promise: (the promise, the verdict)."""
+    """Check the three histories, and yield the name and the verdict of each guarantee.
+
+    Args:
+        registers: The history of the quorum register.
+        transactions: The history of the primary-backup group.
+        configuration: The history of the configuration's publishers and replicas.
+    """
     yield "the quorum object is linearizable", _asked(check_registers, registers)
     yield "primary-backup is linearizable", _asked(check_registers, transactions)
     yield "what the primary acknowledged is kept, what it aborted is not", _asked(durable, transactions)
@@ -103,34 +136,48 @@ def of_histories(
 
 
 def _without_lives(history: History) -> History:
-    """Copies by their names alone: what an earlier life of one ("copy-1.1") held last is not its end."""
-    named = [replace(one, process=one.process.partition(".")[0]) for one in history.operations]
-    return History(tuple(named), history.faults)
+    """Drop the incarnation suffix from replica names, so that "copy-1.1" becomes "copy-1".
+
+    The last value of an earlier incarnation must not count as a replica's final value.
+    """
+    renamed = [
+        replace(operation, process=operation.process.partition(".")[0]) for operation in history.operations
+    ]
+    return History(tuple(renamed), history.faults)
 
 
 def _asked(judge: Callable[[History], Verdict], history: History) -> Verdict:
-    """The judge's verdict; "held" is in doubt where no write, or no read, ended ok."""
+    """Return the checker's verdict, but turn "held" into "in doubt" if no write or no read succeeded."""
     verdict = judge(history)
     for op in ("write", "read") if verdict.outcome == "held" else ():
-        if not any(one.op == op and one.outcome == "ok" for one in history.operations):
+        if not any(operation.op == op and operation.outcome == "ok" for operation in history.operations):
             return Verdict("in doubt", f"no {op} ended ok, so nothing was shown")
     return verdict
 
 
 def of_leftovers(left: Mapping[str, Sequence[str]]) -> Iterator[Violation]:
-    """When all is whole and quiet again, nothing is left but what has a reason."""
-    for what, names in left.items():
+    """Yield a violation for each kind of resource that is left over once the cluster is healthy and idle.
+
+    Args:
+        left: The names of the leftovers, by kind.
+    """
+    for kind, names in left.items():
         if names:
-            some = ", ".join(sorted(names)[:3]) + ", ..." * (len(names) > 3)
-            yield Violation("nothing leaks", f"{len(names)} {what}: {some}")
+            examples = ", ".join(sorted(names)[:3]) + ", ..." * (len(names) > 3)
+            yield Violation("nothing leaks", f"{len(names)} {kind}: {examples}")
 
 
-# What stays in /jobs of a transaction that was aborted, for a while; of a job that has ended, nothing.
+# These children of an aborted transaction stay in /jobs for a while. A finished job leaves nothing there.
 _RECORD = {"backup_ack", "outcome"}
 
 
 def left_in_the_store(children: Callable[[str], list[str]], workers: int) -> dict[str, list[str]]:
-    """By kind: znodes that have no reason to be there. ``children``: of a path; none where it is missing."""
+    """Return the znodes that should not exist in an idle cluster, by kind.
+
+    Args:
+        children: Returns the children of a path, or an empty list if the path does not exist.
+        workers: The expected number of workers.
+    """
     jobs = {job_id: children(paths.job(job_id)) for job_id in children(paths.JOBS)}
     counts = [(path, len(children(path))) for path in (paths.NODES, paths.ELECTION, paths.HOSTS)]
     wrong = [f"{path} has {count} children, not {workers}" for path, count in counts if count != workers]
@@ -146,10 +193,14 @@ def left_in_the_store(children: Callable[[str], list[str]], workers: int) -> dic
 
 
 def leftover(files: Iterable[str], records: Collection[str]) -> Iterator[str]:
-    """The files that nothing explains.
+    """Yield the files that should have been removed.
 
-    The results of the last jobs are kept. An upload or its copy on a worker's own disk without a record is
-    left by a primary that died before it published any: its client may retry, and within a day it goes.
+    Two kinds of file are expected. The results of recent jobs are kept. An upload, or its copy, without a
+    record is on a worker's own disk because a primary died before it published the record: the client may
+    still retry, and the file is removed within a day.
+
+    Args:
+        records: The ids of the jobs that have a record in ZooKeeper.
     """
     for name in files:
         path = PurePath(name)
@@ -160,5 +211,5 @@ def leftover(files: Iterable[str], records: Collection[str]) -> Iterator[str]:
 
 
 def is_whole(path: Path) -> bool:
-    """Whether it is there, with the bytes whose digest its name ends with."""
+    """Return whether the file exists and its SHA-256 digest equals the suffix of its name."""
     return path.exists() and sha256(path.read_bytes()) == path.suffix[1:]

@@ -1,4 +1,7 @@
-"""The worker as it is (``python -m app``), with a folder's jobs beside the built-in ones: a chaos run's."""
+"""This module runs the ordinary worker (``python -m app``) with additional jobs.
+
+The jobs come from the directories on the command line, or by default from ``proof/chaos/jobs``.
+"""
 
 import runpy
 import sys

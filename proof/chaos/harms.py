@@ -1,11 +1,13 @@
-"""What is done to a chaos run: harms from a seed, none of them more than the protocols promise to survive.
+"""This module injects the seeded faults of a chaos run, within the limits that the protocols tolerate.
 
-At most one worker is killed or cut off at a time, two are stopped at most, one ZooKeeper server is harmed at
-a time, one member of the trio, and the register's clients keep a way to three of five replicas, but for the
-one writer that is cut off in the middle of a write. Each harm undoes itself.
+At any time, at most one worker is killed or cut off, at most two workers are paused, and at most one
+ZooKeeper server and one member of the primary-backup group (the "trio") are faulty. The register's clients
+can always reach three of the five replicas, except for the writer that is cut off during a write. Each
+fault heals itself.
 
-Two lists go on side by side: what is done to workers and servers, and what is done to the two groups. Neither
-may depend on the other's pace, so each has choices of its own.
+Two sets of faults run concurrently: one for the workers and servers, and one for the register, the trio
+and the configuration replicas. Each set has its own random generator, so that its choices do not depend on
+the timing of the other.
 """
 
 import logging
@@ -41,32 +43,37 @@ from proof.matrix.systems import Registers, Victims
 
 log = logging.getLogger(__name__)
 
-# Raises any ending of an operation but a result; Refused where there was nothing to harm.
+# Injects and heals one fault. It may raise any error in NOT_A_RESULT, and raises Refused if it has no target.
 Harm: TypeAlias = Callable[[], object]
-# Between two harms of one list, least and most, in seconds.
+# The shortest and longest pause between two faults of one set, in seconds.
 _REST_S = (0.5, 2.0)
-# Shorter than what a server takes to notice that it hears no leader.
+# Shorter than the time that a server needs to notice that its leader is unreachable.
 _PARTED_S = 2.7
 _MAIMED_S = 1.8
 _DISK_OUT_S = 1.5
-# A member that is cut off loses its session, and another leads with a backup.
+# Within _DEPOSED_S a member that is cut off loses its session, and a new primary has a backup.
 _ATTEMPTS, _BREATH_S, _DEPOSED_S = 4, 0.5, 2.5
-# A group that still recovers is not harmed again: it would only refuse, and show nothing.
+# How long to wait for the trio to recover before the next fault. A recovering group only refuses requests,
+# which tests nothing.
 _STAND_S = 10.0
-# A stopped claimant's job, and how often its tasks are looked at.
+# The job of the StaleTask scenario, and how often its tasks are polled.
 _PIECES, _PHASE = 10, "dwelling"
 _STEP_S, _GLANCE_S = 3.0, 0.05
-# From upload to claim; from a stop to the next claim, past the session's end; the rest of the work; its end.
+# Time limits: from the upload to a claim; from a pause to the next claim, after the session has expired; for
+# the rest of the work; and for the job to finish.
 _CLAIM_S, _NEXT_S, _WORK_S, _END_S = 8.0, SESSION_S + 8.0, 4.0, 15.0
 
 
 class StaleTask:
-    """A task's claimant is stopped during the task, and so is the next one: which may store its result?
+    """A scenario that tests whether a fenced-off worker can still store a task's result.
 
-    The first claimant's session runs out while it is stopped; another claims the task and is stopped as
-    well, and then the first goes on, in a new session, with the rest of its work. It has been fenced off: its
-    token, the version of the task's znode when it claimed it, is old. A watch on the task shows whether that
-    counts.
+    The first claimant is paused during the task until its session expires. A second worker claims the task
+    and is paused too. The first worker then resumes its work in a new session. Its fencing token, the
+    version of the task's znode at the time of its claim, is now out of date. The scenario polls the task's
+    znodes to record whose result is stored.
+
+    Attributes:
+        seen: The record and the result of each task for which both were observed, by task name.
     """
 
     def __init__(self, site: Site, uploads: UploadLoad, client: Any, choose: random.Random) -> None:
@@ -74,10 +81,10 @@ class StaleTask:
         self._uploads = uploads
         self._client = client
         self._choose = choose
-        self.seen: dict[str, TaskSeen] = {}  # each with its record and its result, once both were there
+        self.seen: dict[str, TaskSeen] = {}
 
     def play(self) -> None:
-        """Raises Refused if it didn't come as far as two claimants."""
+        """Run the scenario once. Raises Refused if it could not pause two claimants of one task."""
         job_id = self._uploads.upload(text(self._choose, _PIECES, "dwell"))
         stopped: list[LabPod] = []
         try:
@@ -90,11 +97,11 @@ class StaleTask:
             raise Refused("no two workers but the master claimed the same task")
 
     def _stage(self, job_id: str, stopped: list[LabPod]) -> None:
-        master = self._site.master()  # it has to go on offering tasks, so it isn't stopped
+        master = self._site.master()  # never paused, because it must keep offering tasks
         tasks = range(_PIECES)
 
         def claimed() -> tuple[int, LabPod] | None:
-            """One of these tasks, and who has it now and may be stopped."""
+            """Return a wanted task and its current claimant, if that worker may be paused."""
             for index, name in self._locks(job_id).items():
                 worker = self._site.workers.named(name)
                 if worker is not None and worker not in (master, *stopped) and index in tasks:
@@ -105,7 +112,7 @@ class StaleTask:
             if (claim := self._until(job_id, claimed, within_s)) is None:
                 return
             index, worker = claim
-            tasks = range(index, index + 1)  # who claims the same one next is wanted
+            tasks = range(index, index + 1)  # now wait for the next claimant of the same task
             worker.send(signal.SIGSTOP)
             stopped.append(worker)
         stopped[0].send(signal.SIGCONT)
@@ -114,26 +121,26 @@ class StaleTask:
     # -- watching --
 
     def _until(self, job_id: str, look: Callable[[], Any], for_s: float) -> Any:
-        """What ``look`` finds, or None; meanwhile every task is watched."""
+        """Poll ``look`` and return its result, or None on timeout. Every poll also records the tasks."""
 
         def watching() -> Any:
-            with suppress(*zk.NO_REPLY, Malformed):  # the next glance may see it
+            with suppress(*zk.NO_REPLY, Malformed):  # the next poll tries again
                 self._watch(job_id)
                 return look()
 
         return until(watching, for_s, _GLANCE_S)
 
     def _locks(self, job_id: str) -> dict[int, str]:
-        asked = [paths.lock(job_id, _PHASE, index) for index in range(_PIECES)]
-        found = zk.get_all(self._client, asked, zk.Deadline(_STEP_S))
-        return {index: one[0].decode() for index, one in enumerate(found) if one is not None}
+        lock_paths = [paths.lock(job_id, _PHASE, index) for index in range(_PIECES)]
+        found = zk.get_all(self._client, lock_paths, zk.Deadline(_STEP_S))
+        return {index: lock[0].decode() for index, lock in enumerate(found) if lock is not None}
 
     def _watch(self, job_id: str) -> None:
-        """First the results, then the records: so a claim that a result names is never missed."""
+        """Record the tasks. Results are read first, so that the claim that a result names is not missed."""
         indices = range(_PIECES)
-        asked = [paths.done(job_id, _PHASE, index) for index in indices]
-        asked += [paths.task(job_id, _PHASE, index) for index in indices]
-        found = zk.get_all(self._client, asked, zk.Deadline(_STEP_S))
+        znode_paths = [paths.done(job_id, _PHASE, index) for index in indices]
+        znode_paths += [paths.task(job_id, _PHASE, index) for index in indices]
+        found = zk.get_all(self._client, znode_paths, zk.Deadline(_STEP_S))
         for index in indices:
             done, task = found[index], found[_PIECES + index]
             if done is not None and task is not None:
@@ -146,29 +153,40 @@ class StaleTask:
 
 @dataclass(frozen=True)
 class Harms:
-    """What can be done, in two lists; each harm undoes itself."""
+    """The faults of a chaos run, in two sets. Each fault heals itself.
+
+    Attributes:
+        recorder: Records the faults.
+        choose: The random generator of this set.
+        turn: A semaphore that is held during a server fault, because three servers tolerate only one.
+        clients: The register's workload clients.
+        copies: The replicas of the configuration.
+        of_the_trio: Records the operations on the trio that are part of a fault scenario.
+    """
 
     site: Site
     recorder: Recorder
     choose: random.Random
-    turn: Any  # a semaphore, held while a server is harmed: one at a time is all that three survive
+    turn: Any
     stale: StaleTask
     register: Registers
-    clients: OrdealClients  # of the register
+    clients: OrdealClients
     trio: Trio
     copies: Sequence[Actor]
-    of_the_trio: Recorder  # where what the trio is asked in the course of a harm is recorded
+    of_the_trio: Recorder
 
     def lasting_s(self, least_s: float, most_s: float) -> float:
-        """As every nemesis's faults: each order of magnitude is as likely."""
+        """Choose a log-uniform duration, as every nemesis does: each order of magnitude is equally likely."""
         return log_uniform((least_s, most_s), self.choose)
 
     def harm(self, fault: Fault, victims: Victims, least_s: float, most_s: float) -> None:
+        """Inject a fault for a random duration in this range. Raises Refused if there are no victims."""
         if not victims:
             raise Refused("there was nobody to harm")
         harm(fault, victims, self.lasting_s(least_s, most_s), self.recorder)
 
     def to_the_cluster(self) -> Mapping[str, Harm]:
+        """Return the faults of the workers, their disk and the servers, by description."""
         a_disk = {"the workers' disk is full": self._full_disk} if self.site.small_disk else {}
         return {
             "a worker is killed": lambda: self._kill(self.choose.choice(self.site.workers.all)),
@@ -188,14 +206,14 @@ class Harms:
         self._kill(master)
 
     def _kill(self, worker: LabPod) -> None:
-        body = SimpleNamespace(kill=partial(worker.send, signal.SIGKILL), heal=self.site.workers.revive)
-        self.harm(Fault.KILL, {worker.pod: [body]}, 0.5, 2 * SESSION_S)
-        eventlet.sleep(self.lasting_s(3.0, 5.0))  # it takes a moment until it is of use
+        target = SimpleNamespace(kill=partial(worker.send, signal.SIGKILL), heal=self.site.workers.revive)
+        self.harm(Fault.KILL, {worker.pod: [target]}, 0.5, 2 * SESSION_S)
+        eventlet.sleep(self.lasting_s(3.0, 5.0))  # the restarted worker needs a moment to become ready
 
     def _stop_worker(self) -> None:
         worker = self.choose.choice(self.site.workers.all)
-        stop, go_on = partial(worker.send, signal.SIGSTOP), partial(worker.send, signal.SIGCONT)
-        victims = {worker.pod: [SimpleNamespace(pause=stop, heal=go_on)]}
+        stop, resume = partial(worker.send, signal.SIGSTOP), partial(worker.send, signal.SIGCONT)
+        victims = {worker.pod: [SimpleNamespace(pause=stop, heal=resume)]}
         self.harm(Fault.PAUSE, victims, SESSION_S + 1, SESSION_S + 4)
 
     def _cut_worker(self) -> None:
@@ -212,6 +230,7 @@ class Harms:
             eventlet.sleep(self.lasting_s(0.1, most_s))
 
     def to_the_groups(self) -> Mapping[str, Harm]:
+        """Return the faults of the register, the trio and the configuration replicas, by description."""
         return {
             "a writer is cut off during a write": self._maim,
             "two ways to replicas are cut": self._cut_replicas,
@@ -233,10 +252,11 @@ class Harms:
         return self.choose.sample(range(1, REPLICAS + 1), count)
 
     def _depose(self) -> None:
-        """The server of the trio's primary is cut off from its leader, so that the others elect another.
+        """Partition the server of the trio's primary, so that it is replaced without noticing.
 
-        At ZooKeeper's leader a deposed primary is notified: its own server takes the session away. So a
-        primary there is cut off first, and another leads.
+        This needs a primary that is connected to a follower. The ZooKeeper leader would expire the session
+        itself and notify the primary. A primary at the leader is therefore cut off first, so that another
+        member takes over.
         """
         with self.turn:
             for _ in range(_ATTEMPTS):
@@ -246,10 +266,11 @@ class Harms:
                     eventlet.sleep(_BREATH_S)
                 elif number == self.site.servers.leader():
                     self.harm(Fault.CUT, self.trio.bodies(number), _DEPOSED_S, _DEPOSED_S)
-                    eventlet.sleep(_DEPOSED_S)  # a new pair is there, and the old primary waits in line
+                    # wait for a new primary and backup, and for the old primary to rejoin
+                    eventlet.sleep(_DEPOSED_S)
                 else:
-                    alone = harmed_server(Fault.PARTITION, number, self.site.servers, self.recorder)
-                    with self.trio.sparing(number), alone:
+                    partition = harmed_server(Fault.PARTITION, number, self.site.servers, self.recorder)
+                    with self.trio.sparing(number), partition:
                         self.trio.ask_both(number, self.of_the_trio, _PARTED_S)
                     return
         raise Refused("no primary was at a server that could be cut off")
@@ -268,7 +289,11 @@ class Harms:
 
 
 def torment(harms: Mapping[str, Harm], choose: random.Random, done: Counter[str], until_s: float) -> None:
-    """Every harm once, in an order of the seed; then again in another. ``done`` counts those undone."""
+    """Inject every fault once in random order, and repeat in new orders until ``until_s``.
+
+    Args:
+        done: Counts, by name, the faults that were injected and healed.
+    """
     waiting: list[str] = []
     while time.monotonic() < until_s:
         if not waiting:

@@ -1,5 +1,8 @@
-"""What clients do to a chaos run's cluster: uploads with known results, changes of the configuration, and two
-groups beside the workers' own load: a register on the live workers' replicas, and a trio of members.
+"""This module provides the workloads of a chaos run.
+
+They are uploads with known results, changes of the configuration, and a primary-backup group of three
+members (the "trio"). The run also has a quorum register on the live workers' replicas, which comes from
+``proof.matrix.systems``.
 """
 
 import errno
@@ -41,7 +44,7 @@ from proof.matrix.systems import STEP_S, Place, ThroughPrimary, Victims
 # Pauses between two requests of one client, least and most, in seconds.
 _UPLOAD_EVERY_S = (0.3, 1.2)
 _PUBLISH_EVERY_S = (0.2, 0.8)
-# A client repeats its request this long before it gives up; some give up at the first refusal.
+# How long a client retries an upload. Some clients give up at the first refusal.
 _PATIENCE_S = 20.0
 _BREATH_S = 0.5
 _STEP_S = 3.0
@@ -54,7 +57,13 @@ _COPY_SESSION_S = 3.0
 
 @dataclass(frozen=True, slots=True)
 class Input:
-    """Something to upload: the field ``job``, the bytes, and whether a result is the right one."""
+    """The content of an upload, and a check of its result.
+
+    Attributes:
+        job: The value of the upload's ``job`` field.
+        data: The file to upload.
+        right: Returns whether a downloaded result is correct.
+    """
 
     job: str
     data: bytes
@@ -62,46 +71,56 @@ class Input:
 
 
 def picture(choose: random.Random) -> Input:
-    """A small grey picture; the right result is equal to the pixel."""
+    """Return a small greyscale image whose result must be correct to the pixel."""
     data = picture_floor.picture(choose.uniform(0.002, 0.1))
     expected = picture_floor.equalized(pixels(data))
     return Input("equalize", data, lambda result: np.array_equal(pixels(result), expected))
 
 
 def pixels(file: bytes) -> picture_floor.Picture:
+    """Decode an image file into an array of pixels."""
     return np.asarray(Image.open(io.BytesIO(file)))
 
 
 def text(choose: random.Random, lines: int = 0, job: str = "wordcount") -> Input:
-    """So many lines of a few words, or some; the right result counts them."""
-    known = [f"word{number}" for number in range(40)]
-    drawn = [" ".join(choose.choices(known, k=8)) for _ in range(lines or choose.randint(20, 400))]
-    whole = "\n".join(drawn) + "\n"
-    counted = Counter(words(whole))
-    return Input(job, whole.encode(), lambda result: json.loads(result)["words"] == counted)
+    """Return a text of random words whose result must have the exact word counts.
+
+    Args:
+        lines: The number of lines, or 0 for a random number.
+    """
+    vocabulary = [f"word{number}" for number in range(40)]
+    drawn = [" ".join(choose.choices(vocabulary, k=8)) for _ in range(lines or choose.randint(20, 400))]
+    content = "\n".join(drawn) + "\n"
+    counted = Counter(words(content))
+    return Input(job, content.encode(), lambda result: json.loads(result)["words"] == counted)
 
 
 # --- uploads ------------------------------------------------------------------------------------------------
 
 
 class UploadLoad:
-    """Clients that upload, each until it knows how that ended, or has no patience left."""
+    """Clients that upload files, and retry each upload until its outcome is known or time runs out.
+
+    Attributes:
+        given: The input of each upload, by job id.
+        done: The record of each upload, by job id. :meth:`look` updates its ``found`` field.
+    """
 
     def __init__(self, site: Site, choose: random.Random) -> None:
         self._site = site
         self._choose = choose
-        self.given: dict[str, Input] = {}  # by the job's id
-        self.done: dict[str, Upload] = {}  # ``found`` is filled in when the result has been looked at
+        self.given: dict[str, Input] = {}
+        self.done: dict[str, Upload] = {}
 
     def client(self, until_s: float) -> None:
-        """One client: one upload after the other."""
+        """Run one client, which sends one upload after another until ``until_s``."""
         while time.monotonic() < until_s:
             make = self._choose.choice((picture, picture, text))
             self.upload(make(self._choose))
             eventlet.sleep(self._choose.uniform(*_UPLOAD_EVERY_S))
 
     def upload(self, given: Input) -> str:
-        """Send it; returns the job's id."""
+        """Send one upload, record its outcome and return its job id."""
         job_id = str(uuid.UUID(int=self._choose.getrandbits(128), version=4))
         send = partial(self._send, job_id, given)
         stubborn = self._choose.random() < 0.8
@@ -118,7 +137,10 @@ class UploadLoad:
         return self._site.ask(master, "/upload", "POST", body=body, headers=headers), False
 
     def look(self, job_id: str) -> bool:
-        """Whether it is known what came of it; of what was stored, that is its end."""
+        """Query a job and record its state. Return whether polling can stop.
+
+        For an acknowledged upload, polling continues until the job has finished.
+        """
         try:
             found = became(self._site.of_master, job_id, self.given[job_id].right)
         except (OSError, ValueError, LookupError):  # the result is no picture, or no JSON
@@ -129,7 +151,7 @@ class UploadLoad:
         return self.done[job_id].ending != "stored" or found not in ("unfinished", "absent")
 
     def settle(self, for_s: float) -> None:
-        """Look at them all, until each is known."""
+        """Poll all uploads until their states are known, for at most ``for_s`` seconds in total."""
         deadline = zk.Deadline(for_s)
         for job_id in self.done:
             until(partial(self.look, job_id), deadline.left_s, _BREATH_S)
@@ -139,14 +161,18 @@ class UploadLoad:
 
 
 class Configuration:
-    """Publishers with a key each, which overwrite no other's, and copies that can be cut off."""
+    """The configuration workload: publishers that each write their own key, and replicas.
+
+    Attributes:
+        copies: The actors that run the replicas. They can be cut off or crashed.
+    """
 
     def __init__(self, site: Site, recorder: Recorder, choose: random.Random) -> None:
         self._recorder = recorder
         self._choose = choose
         self._clients = [zk.connect(site.hosts, session_timeout_s=10) for _ in range(PUBLISHERS)]
         self._lives: Counter[str] = Counter()
-        self._keys: set[str] = set()  # with a value that a publisher has tried to publish
+        self._keys: set[str] = set()  # the keys that a publisher has tried to write
         self.copies = [
             Actor(site.hosts, "", _COPY_SESSION_S, partial(self._replica, f"copy-{number}"))
             for number in range(1, COPIES + 1)
@@ -155,15 +181,16 @@ class Configuration:
             copy.start()
 
     def _replica(self, name: str, client: Any) -> list[ConfigReplica]:
-        # A next life has forgotten what the last one had read, so it promises nothing about that.
+        # A restarted replica has forgotten what it read, so each incarnation is checked under its own name.
         self._lives[name] += 1
         observe = partial(self._observe, f"{name}.{self._lives[name]}")
         replica = ConfigReplica(client, name, on_apply=observe)
-        # Below /nodes are the workers, which share out work by it.
+        # Do not announce the replica: /nodes lists the workers, and work is distributed by that list.
         replica._announcement.start = lambda: None  # noqa: SLF001 (nothing else differs)
         return [replica]
 
     def publisher(self, number: int, until_s: float) -> None:
+        """Run one publisher, which writes increasing numbers to its key until ``until_s``."""
         key, written = f"chaos_{number}", 0
         while time.monotonic() < until_s:
             written += 1
@@ -181,9 +208,12 @@ class Configuration:
             self._recorder.observe(name, key, value, (copy.mzxid, ""))
 
     def look(self, for_s: float) -> int:
-        """What each copy holds now that all is quiet, also if that is nothing; the version of the newest.
+        """Record the final value of every key at each replica, and return the newest version.
 
-        It may take a copy so long to have heard of the last change.
+        A missing key is recorded as None.
+
+        Args:
+            for_s: How long to wait for the replicas to receive the last change.
         """
         roles = [role for copy in self.copies for role in copy.roles if isinstance(role, ConfigReplica)]
         last = zk.insist(self._clients[0], lambda: current_zxid(self._clients[0]), zk.Deadline(for_s))
@@ -197,6 +227,7 @@ class Configuration:
         return max(copy.mzxid for copy in held)
 
     def close(self) -> None:
+        """Stop the replicas and disconnect the publishers."""
         for copy in self.copies:
             copy.close()
         for client in self._clients:
@@ -211,20 +242,19 @@ def _ours(copy: Copy) -> Iterator[tuple[str, int]]:
 
 # --- the register and the trio ------------------------------------------------------------------------------
 #
-# The register's replicas are served by the worker that holds ``/hosts/<i>``; its clients reach them over
-# links that can be cut one by one. The trio is a primary-backup group of three in a root of its own, each at
-# one ZooKeeper server, so that a server's partition deposes a primary that hears nothing of it.
+# Replica i of the register is served by the worker that holds ``/hosts/<i>``. The register's clients reach
+# the replicas over links that can be cut one by one.
 
-# A member's session: it runs out well before its server notices, after three seconds, that it is alone.
+# A member's session expires well before its server notices, after three seconds, that it is partitioned.
 _MEMBER_SESSION_S = 1.0
-# By then a request that was under way has been answered.
+# The time in which a request in flight gets its response.
 _ANSWERED_S = 0.4
-# A transaction's payload is used this long after its acknowledgement: by then its backup has seen some harm.
+# A payload is used this long after its acknowledgement, so that its backup has been through some faults.
 _USED_AFTER_S = 15.0
 
 
 class _RemovableDisk:
-    """A member's, by the calls of ``os``. Taken out, none of them can be made, not even by root."""
+    """A member's disk, as a proxy for ``os``. While it is removed every call fails, even for root."""
 
     is_out = False
 
@@ -241,7 +271,15 @@ class _RemovableDisk:
 
 
 class Trio(ThroughPrimary):
-    """Three members, each at one server; what is acknowledged is looked for on their disks at once."""
+    """A primary-backup group of three members, each connected to a different ZooKeeper server.
+
+    A partition of one server can therefore depose a primary without its knowledge. The group has its own
+    root znode. After each acknowledgement it immediately counts the copies of the payload on the members'
+    disks.
+
+    Attributes:
+        acks: For each acknowledged key, the number of disks that held the payload at that time.
+    """
 
     def __init__(self, servers: Sequence[str], chroot: str, folder: Path, seed: int) -> None:
         place = Place(servers[0], ",".join(servers[1:]), chroot, folder, seed)
@@ -249,7 +287,7 @@ class Trio(ThroughPrimary):
         self._disks = [_RemovableDisk() for _ in servers]
         self._unused: deque[tuple[float, str]] = deque()
         self._spared: int | None = None
-        self.acks: dict[str, int] = {}  # what has been acknowledged, and on how many disks it was then
+        self.acks: dict[str, int] = {}
 
     def _submit(self, primary: Primary, key: str, value: str) -> None:
         super()._submit(primary, key, value)
@@ -258,35 +296,37 @@ class Trio(ThroughPrimary):
         self._unused.append((time.monotonic(), key))
 
     def due(self) -> str | None:
-        """The oldest acknowledged transaction with a payload to be used, if one is old enough."""
+        """Return the key of the oldest acknowledged transaction that is ready for :meth:`use`, or None."""
         if not self._unused or time.monotonic() - self._unused[0][0] < _USED_AFTER_S:
             return None
         return self._unused[0][1]
 
     def use(self, key: str, owner: Any) -> None:
-        """Its payload has been used, as a job's is: a later primary need not settle it again.
+        """Mark the payload that :meth:`due` named as used, as a finished job does.
 
-        Without that every change of primaries would last longer than the one before.
+        A later primary then need not settle the transaction again. Without this, each takeover would take
+        longer than the one before.
         """
-        with suppress(NodeExistsError):  # an attempt of ours that got no reply
+        with suppress(NodeExistsError):  # created by an earlier attempt that got no response
             result = self._place.chroot + paths.result(self._job(key))
             zk.wait(owner.create_async(result, b"used"), zk.Deadline(STEP_S))
         self._unused.popleft()
         self.payloads.pop(key)
 
     def primary_at(self) -> int | None:
-        """The number of the server of who leads."""
+        """Return the number of the primary's server, or None if there is no primary."""
         return next(iter(self._primaries()), None)
 
     def _leading(self) -> list[Primary]:
-        """The members that believe to lead, without the spared one."""
+        """Return the members that believe they are the primary, except the spared one."""
         return [primary for number, primary in self._primaries().items() if number != self._spared]
 
     @contextmanager
     def sparing(self, number: int) -> Iterator[None]:
-        """No client asks this member; what was asked of it before has been answered when the block begins.
+        """Keep the workload's requests away from this member during the ``with`` block.
 
-        A request that hangs there would hold up its session's pings, and so tell it that something is wrong.
+        Earlier requests get time to finish before the block begins. A request that hangs at the member
+        would delay its session's pings, and so reveal the partition to it.
         """
         self._spared = number
         eventlet.sleep(_ANSWERED_S)
@@ -296,14 +336,18 @@ class Trio(ThroughPrimary):
             self._spared = None
 
     def ask_both(self, old: int, recorder: Recorder, for_s: float) -> None:
-        """While another leads: store something there, and ask the deposed for it; again and again."""
+        """Repeatedly write through the new primary and read the same key from the deposed one.
+
+        Args:
+            old: The number of the deposed member.
+        """
         deadline = zk.Deadline(for_s)
         while not deadline.passed:
             primaries = self._primaries()
             former = primaries.pop(old, None)
             new = next((primary for primary in primaries.values() if primary.epoch.backup), None)
             if former is not None and new is not None:
-                with suppress(*NOT_A_RESULT):  # recorded as it ended
+                with suppress(*NOT_A_RESULT):  # the outcome is already recorded
                     self._carry(new, former, recorder)
             eventlet.sleep(0.05)
 
@@ -314,5 +358,5 @@ class Trio(ThroughPrimary):
         recorded_read(recorder, "messenger", key, lambda: (self._read(former, key), None))
 
     def disk_of_the_backup(self) -> Victims:
-        """Nobody's, where none backs up."""
-        return {f"disk of node-{one}": [self._disks[one - 1]] for one in self._backing_up()[:1]}
+        """Return the backup's disk as a fault target, or no target if there is no backup."""
+        return {f"disk of node-{number}": [self._disks[number - 1]] for number in self._backing_up()[:1]}

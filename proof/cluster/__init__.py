@@ -1,8 +1,8 @@
-"""``make test-cluster``: what README promises of Kubernetes, tried on your cluster.
+"""This package implements ``make test-cluster``, which tests the README's Kubernetes commands on a cluster.
 
-steps      what is tried, in README's own commands: to be read from top to bottom
-namespace  where: a namespace and names of its own, and nothing of them left at the end
-uploader   runs in a pod there: uploads through every fault
+steps      the test steps, in the README's own commands; read it from top to bottom
+namespace  a temporary namespace with its own resource names, removed at the end
+uploader   a script that runs in a pod and keeps uploading during every fault
 """
 
 import argparse
@@ -11,12 +11,13 @@ SUMMARY = "README's commands, with faults, on a real cluster: the current kubect
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    told = "one that the nodes can pull; without it, it is built"
-    parser.add_argument("--image", metavar="NAME", help=told)
+    """Add the options of ``python -m proof cluster`` to the parser."""
+    help_text = "one that the nodes can pull; without it, it is built"
+    parser.add_argument("--image", metavar="NAME", help=help_text)
 
 
 def run(options: argparse.Namespace) -> str:
-    """``held``: every step went as README says."""
+    """Run all steps and return the verdict, which is ``held`` if every step went as the README describes."""
     from proof.cluster.steps import run_all
 
     return run_all(options.image)

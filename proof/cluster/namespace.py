@@ -1,4 +1,4 @@
-"""A corner of a cluster: a namespace, and a copy of ``k8s/`` with other names. Nothing of it stays."""
+"""This module sets up a test namespace and a renamed copy of ``k8s/``, and removes both afterwards."""
 
 import json
 import os
@@ -29,62 +29,97 @@ from lab.kubectl import (
 )
 
 TOP = Path(__file__).resolve().parents[2]
-LIMIT_S = 2400.0  # for all steps together: they take twenty minutes where nothing else runs
-# For the image, a cluster of kind, and the cleaning: the network's speed is not what is tried.
+LIMIT_S = 2400.0  # for all steps together, which take twenty minutes on an otherwise idle machine
+# Limits for building the image or a kind cluster, and for clean-up. Network speed is not under test.
 PREPARING_S, CLEANING_S = 900.0, 180.0
 IMAGE_RETRY_S = 5.0  # between two attempts to remove an image that a container still uses
 
 
 def say(line: str) -> None:
+    """Print a progress line to stderr."""
     print(line, file=sys.stderr, flush=True)
 
 
 class Corner:
-    """Where the steps run their commands: the namespace of this name; ``folder`` has the copy of ``k8s/``."""
+    """The test namespace in which the steps run their commands.
+
+    Args:
+        context: The kubectl context.
+        name: The name of the namespace.
+        folder: The directory that contains the copy of ``k8s/``.
+
+    Attributes:
+        image: The container image under test.
+        nodes: The nodes that a step may disable. Empty unless the test created the cluster itself.
+        rest: Sleeps for a number of seconds, and can be interrupted.
+    """
 
     def __init__(
         self, context: str, name: str, image: str, folder: Path, nodes: list[str], interrupts: Interrupts
     ) -> None:
         self.image = image
-        self.nodes = nodes  # those that may fail, for the cluster is ours
+        self.nodes = nodes
         self.rest = interrupts.sleep
         self._own = ["--context", context, "--namespace", name]  # so no other namespace is ever changed
         self._folder, self._interrupts = folder, interrupts
         self._deadline = time.monotonic() + LIMIT_S
 
     def run(self, line: str, *, given: str = "", status: int = 0) -> str:
-        """One command line, to its end; its output. Raises ClusterError if it ends with another status."""
+        """Run a command line to completion and return its output.
+
+        Args:
+            given: The text for the command's standard input.
+            status: The expected exit status.
+
+        Raises:
+            ClusterError: The command exited with another status.
+        """
         say(f"$ {line}")
-        said = self._piped(line, given, show=True)
-        if said.status != status:
-            raise ClusterError(f"{line}: status {said.status}, not {status}: {said.last_line}")
-        return said.output
+        result = self._piped(line, given, show=True)
+        if result.status != status:
+            raise ClusterError(f"{line}: status {result.status}, not {status}: {result.last_line}")
+        return result.output
 
     def until(self, line: str, fits: Callable[[str], bool]) -> str:
-        """Ask until what it says fits, whatever its status; that answer."""
+        """Repeat a command until ``fits`` accepts its stdout and stderr, and return its stdout.
+
+        The exit status is ignored.
+
+        Raises:
+            TooSlow: The time limit for all steps has passed.
+        """
         say(f"$ {line}")
         while True:
-            said = self._piped(line, "", show=False)
-            if fits(said.output + said.errors):
-                return said.output.strip()
+            result = self._piped(line, "", show=False)
+            if fits(result.output + result.errors):
+                return result.output.strip()
             if time.monotonic() > self._deadline:
-                raise TooSlow(f"{line}: not what was waited for: {said.last_line}")
+                raise TooSlow(f"{line}: not what was waited for: {result.last_line}")
             self._interrupts.sleep(0.5)
 
     def _piped(self, line: str, given: str, *, show: bool) -> Said:
-        """The last command of a line; what one before it says is its input."""
+        """Run a pipeline, and return the result of its last command or of the first that fails."""
         first, _, rest = line.partition(" | ")
         words = [re.sub(r"^k8s\b", f"{self._folder}/k8s", word) for word in shlex.split(first)]
         left_s = max(1.0, self._deadline - time.monotonic())
         show_it = show and not rest
         own = self._own if words[0] == "kubectl" else []
-        said = run([words[0], *own, *words[1:]], self._interrupts, left_s, show=show_it, given=given)
-        return self._piped(rest, said.output, show=show) if rest and said.status == 0 else said
+        result = run([words[0], *own, *words[1:]], self._interrupts, left_s, show=show_it, given=given)
+        return self._piped(rest, result.output, show=show) if rest and result.status == 0 else result
 
 
 @contextmanager
 def corner(image: str | None, interrupts: Interrupts) -> Iterator[Corner]:
-    """On the cluster of the current context, or on one that kind makes. Raises ClusterError."""
+    """Create a test namespace, and remove everything that the test created when the block ends.
+
+    The cluster of the current kubectl context is used. If that cluster is unreachable, kind creates one.
+
+    Args:
+        image: An image that the nodes can pull, or None to build one.
+
+    Raises:
+        ClusterError: The setup failed, or something could not be removed.
+    """
     name = f"zk-trial-{uuid.uuid4().hex[:6]}"
     left: list[str] = []
     with ExitStack() as closing:
@@ -105,7 +140,7 @@ def corner(image: str | None, interrupts: Interrupts) -> Iterator[Corner]:
         _copy(folder / "k8s", name, image, None if ours else node, zookeeper=zookeeper)
         say(f"-- on {context}, in a namespace that is deleted at the end: {name}")
         kubectl = f"kubectl --context {context} --namespace {name}"
-        # In the opposite order.
+        # These clean-up commands run in reverse order.
         for rule in ("validatingadmissionpolicy", "validatingadmissionpolicybinding"):
             later(f"{kubectl} delete {rule} {name} --ignore-not-found")
         later(f"{kubectl} delete pv {name} --ignore-not-found")
@@ -120,7 +155,7 @@ def corner(image: str | None, interrupts: Interrupts) -> Iterator[Corner]:
 
 
 def _reached(name: str, folder: Path, interrupts: Interrupts, later: Callable[[str], None]) -> str:
-    """The context of a cluster that answers."""
+    """Return the context of a reachable cluster, creating one with kind if necessary."""
     if shutil.which("kubectl") is None:
         raise ClusterError(f"kubectl isn't installed: {WHERE['kubectl']}")
     current = run(["kubectl", "config", "current-context"], interrupts).output.strip()
@@ -131,7 +166,7 @@ def _reached(name: str, folder: Path, interrupts: Interrupts, later: Callable[[s
             f"kubectl reaches none ({current or 'no context'}), and kind isn't installed: kind.sigs.k8s.io"
         )
     later(f"kind delete cluster --name {name}")
-    # /shared is below /data. Pods start on the workers alone.
+    # /shared is stored below /data. Pods start only on the worker nodes.
     node = {"role": "worker", "extraMounts": [{"hostPath": f"{folder}/data", "containerPath": "/data"}]}
     plan = {
         "kind": "Cluster",
@@ -144,7 +179,7 @@ def _reached(name: str, folder: Path, interrupts: Interrupts, later: Callable[[s
 
 
 def _built(context: str, image: str, interrupts: Interrupts, later: Callable[[str], None]) -> str:
-    """The image, where the cluster's nodes find it."""
+    """Build the image where the cluster's nodes can find it, and return its name."""
     if context == context_of(os.environ):
         nodes = nodes_of(context, interrupts)
         build(context, image, nodes[min(nodes)], interrupts)
@@ -154,7 +189,7 @@ def _built(context: str, image: str, interrupts: Interrupts, later: Callable[[st
         example = command("test-cluster", "--image registry.example.org/zk-app:1")
         raise ClusterError(f"{context} pulls its images: push this one, and name it: {example}")
     later(f"docker rmi {image}")
-    # The label makes it an image of its own: containerd removes one with all its names.
+    # The label makes the image unique, because containerd removes an image together with all of its names.
     _do(f"docker build --label build={image} -t {image} {TOP}", interrupts)
     if kind != context:
         for node in run(["kind", "get", "nodes", "--name", kind], interrupts).output.split():
@@ -165,21 +200,25 @@ def _built(context: str, image: str, interrupts: Interrupts, later: Callable[[st
 
 def _do(line: str, interrupts: Interrupts) -> None:
     say(f"$ {line}")
-    said = run(shlex.split(line), interrupts, PREPARING_S, show=True)
-    if said.status != 0:
-        raise ClusterError(f"{line}: {said.reason}")
+    result = run(shlex.split(line), interrupts, PREPARING_S, show=True)
+    if result.status != 0:
+        raise ClusterError(f"{line}: {result.reason}")
 
 
 def _undo(line: str, given: str, left: list[str]) -> None:
-    """Clean up. What fails, or is ended by another Ctrl-C, is said, and all else is removed all the same."""
+    """Run a clean-up command.
+
+    If it fails or a second Ctrl-C interrupts it, report that and add it to ``left``, so that the remaining
+    clean-up still runs.
+    """
     say(f"$ {line}")
     try:
-        said = run(shlex.split(line), Interrupts(), CLEANING_S, show=True, given=given)
-        why = said.reason if said.status else ""
+        result = run(shlex.split(line), Interrupts(), CLEANING_S, show=True, given=given)
+        reason = result.reason if result.status else ""
     except ClusterError as error:
-        why = str(error)
-    if why:
-        left.append(f"{line}: {why}")
+        reason = str(error)
+    if reason:
+        left.append(f"{line}: {reason}")
         say(f"LEFT BEHIND: {left[-1]}")
 
 
@@ -208,7 +247,10 @@ def _remove_minikube_image(profile: str, image: str, left: list[str]) -> None:
 
 
 def _copy(folder: Path, name: str, image: str, node: str | None, *, zookeeper: bool) -> None:
-    """``k8s/``, with other names; on one node, unless all of them have the same ``/data``."""
+    """Copy ``k8s/`` with the test's resource names.
+
+    The pods are pinned to ``node``, which is None if all nodes share the same ``/data``.
+    """
     names = {
         "namespace: default": f"namespace: {name}",
         r"shared-data-pv\b": name,
@@ -226,7 +268,7 @@ def _copy(folder: Path, name: str, image: str, node: str | None, *, zookeeper: b
 
 
 def _sweep(name: str, image: str, node: str) -> str:
-    """A pod that removes the node's folder, which outlives every object."""
+    """Return the manifest of a pod that removes the test's directory, which outlives every object."""
     container = {
         "name": "sweep", "image": image, "imagePullPolicy": "IfNotPresent",
         "securityContext": {"runAsUser": 0}, "command": ["rm", "-rf", f"/data/{name}"],

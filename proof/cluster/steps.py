@@ -1,4 +1,7 @@
-"""What is tried, one step after the other. Every command stands on the screen as it is given."""
+"""This module lists the steps of the cluster test in order, and runs them.
+
+Each command is printed as it is run. A step's docstring is printed as its heading.
+"""
 
 import json
 import time
@@ -17,8 +20,8 @@ URL = "http://master-service"
 IDLE = "--image-pull-policy=IfNotPresent --command -- sleep 1h"
 MASTER = "kubectl get pods -l role=master -o name"
 MASTERS_NODE = "kubectl get pods -l role=master -o jsonpath={.items[*].spec.nodeName}"
-# In seconds: longer than all pods take to come back; how long workers stay away; and a node, which is longer
-# than Kubernetes takes to replace its pods.
+# In seconds: an upload's timeout (longer than all pods need to restart), how long workers stay down, and how
+# long a node stays paused (longer than Kubernetes needs to replace its pods).
 PATIENCE_S, AWAY_S, SILENT_S = 150, 600, 120
 FASTER = "; try again with more processors for the cluster, or with nothing else on them"
 
@@ -34,13 +37,13 @@ def apply_in_any_order(its: Corner) -> None:
 def play_the_demos(its: Corner) -> None:
     """The three demos by kubectl exec, two at once; another is ended by Ctrl-C, and leaves nothing."""
     in_a_pod = "kubectl exec deployment/zk-app --"
-    with ThreadPoolExecutor(2) as beside:
-        easy = beside.submit(its.run, f"{in_a_pod} python3 demo_easy_eventual.py")
+    with ThreadPoolExecutor(2) as pool:
+        easy = pool.submit(its.run, f"{in_a_pod} python3 demo_easy_eventual.py")
         its.run(f"{in_a_pod} python3 demo_medium_primary_backup.py")
         easy.result()
     its.run(f"{in_a_pod} python3 demo_hard_quorum.py")
     its.run(f"{in_a_pod} timeout --preserve-status -s INT 8 python3 demo_hard_quorum.py", status=130)
-    its.until("kubectl exec zookeeper-0 -- zkCli.sh ls /demos", lambda said: "[]" in said)
+    its.until("kubectl exec zookeeper-0 -- zkCli.sh ls /demos", lambda output: "[]" in output)
 
 
 def lose_the_master(its: Corner) -> None:
@@ -54,19 +57,24 @@ def lose_the_master(its: Corner) -> None:
 
 @contextmanager
 def uploading(its: Corner, patience_s: int, node: str = "") -> Iterator[None]:
-    """Uploads go on meanwhile, from this node or any: each is taken within so long, and ends right."""
+    """Keep uploading from a client pod during the ``with`` block, and check every result.
+
+    Args:
+        patience_s: The time within which each upload must be acknowledged.
+        node: The node for the client pod, or "" for any node.
+    """
     script = Path(__file__).with_name("uploader.py").read_text(encoding="utf-8")
     place = json.dumps({"spec": {"nodeName": node}})
     its.run("kubectl delete pod client --ignore-not-found --now")
     its.run(f"kubectl run client --image={its.image} --overrides='{place}' {IDLE}")
     its.run("kubectl wait --for=condition=Ready pod/client --timeout=60s")
     line = f"kubectl exec -i client -- python3 - {URL} /tmp {patience_s}"
-    with ThreadPoolExecutor(1) as beside:
-        uploads = beside.submit(its.run, line, given=script)
+    with ThreadPoolExecutor(1) as pool:
+        uploads = pool.submit(its.run, line, given=script)
         try:
-            its.until("kubectl exec client -- ls /tmp", lambda said: "begun" in said or uploads.done())
+            its.until("kubectl exec client -- ls /tmp", lambda output: "begun" in output or uploads.done())
             if uploads.done():
-                uploads.result()  # it has failed, and no fault need be waited for
+                uploads.result()  # raises the uploader's failure, so that no fault is injected in vain
             yield
         finally:
             its.run("kubectl exec client -- touch /tmp/enough")
@@ -100,13 +108,13 @@ def lose_the_masters_node(its: Corner) -> None:
         return
     its.run("kubectl set env deployment/zk-app MIN_NODES=3")  # as k8s/overlays/multi-node has it
     its.run(READY)
-    its.until("kubectl get pods -l app=zk-app -o name", lambda said: said.count("pod/") == 5)
-    node = its.until(MASTERS_NODE, lambda said: said.strip() in its.nodes)
-    with uploading(its, 60, next(one for one in its.nodes if one != node)):
+    its.until("kubectl get pods -l app=zk-app -o name", lambda output: output.count("pod/") == 5)
+    node = its.until(MASTERS_NODE, lambda output: output.strip() in its.nodes)
+    with uploading(its, 60, next(other for other in its.nodes if other != node)):
         its.run(f"docker pause {node}")
         try:
             its.rest(SILENT_S)
-        finally:  # also after Ctrl-C: the cleaning would wait for its pods
+        finally:  # also after Ctrl-C, or the clean-up would wait for the paused node's pods
             run(["docker", "unpause", node], Interrupts(), show=True)
         its.run(READY)
 
@@ -123,7 +131,7 @@ def harden(its: Corner) -> None:
     its.run(OVERLAY.format("hardening", "apply"))
     its.run(READY)
     its.until(
-        "kubectl exec zookeeper-0 -- zkCli.sh get /epoch", lambda said: "nsufficient permission" in said
+        "kubectl exec zookeeper-0 -- zkCli.sh get /epoch", lambda output: "nsufficient permission" in output
     )
     another = (
         "import os; from app.cluster.label import OwnPod; from app.settings import WorkerSettings; "
@@ -132,7 +140,7 @@ def harden(its: Corner) -> None:
     )
     its.until(
         f'kubectl exec deployment/zk-app -- python3 -c "{another}"',
-        lambda said: "a worker changes its own pod only" in said,
+        lambda output: "a worker changes its own pod only" in output,
     )
     its.run("kubectl exec deployment/zk-app -- python3 demo_medium_primary_backup.py")
     its.run(OVERLAY.format("hardening", "delete"))
@@ -156,22 +164,27 @@ STEPS: tuple[Callable[[Corner], None], ...] = (
 
 
 def run_all(image: str | None) -> str:
-    """``held``; ``violated`` by a step; ``in doubt``: none began, as without a cluster, or time ran out."""
+    """Run all steps, print the verdict and return it.
+
+    Returns:
+        ``held`` if all steps passed, ``violated`` if a step or the clean-up failed, or ``in doubt`` if
+            time ran out or no step could start (for example, without a cluster).
+    """
     began, at = time.monotonic(), ""
     with Interrupts() as interrupts:
         try:
-            with corner(image, interrupts) as its:
+            with corner(image, interrupts) as namespace:
                 for step in STEPS:
                     at = step.__name__.replace("_", " ")
                     say(f"== {step.__doc__}")
-                    step(its)
+                    step(namespace)
                 at = "clean up"
         except ClusterError as error:
             slow = isinstance(error, TooSlow)
             verdict = "violated" if at and not slow else "in doubt"
             print(f"VERDICT {verdict}: {at or 'nothing could be tried'}: {error}{FASTER if slow else ''}")
             return verdict
-    skipped = 0 if its.nodes else 1
+    skipped = 0 if namespace.nodes else 1
     took = f"{len(STEPS) - skipped} steps in {time.monotonic() - began:.0f} s"
     print(f"VERDICT held: {took}, and nothing is left of them")
     return "held"

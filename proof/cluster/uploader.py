@@ -1,8 +1,11 @@
-"""``python3 - URL FOLDER SECONDS``, in a pod: uploads to the URL, from FOLDER/begun until FOLDER/enough.
+"""This script runs in a pod and uploads images continuously: ``python3 - URL FOLDER SECONDS``.
 
-Four at a time, without a pause. Each has to be taken within so many seconds, and to end right, to the pixel.
-What is not acknowledged is sent again with the same ``Idempotency-Key``, as README tells a client to; with
-another one where it was aborted.
+It creates FOLDER/begun when the first upload is acknowledged, and stops once FOLDER/enough exists. Four
+uploads run at a time, without pauses. Each must be acknowledged within SECONDS, and its result must be
+correct to the pixel.
+
+An upload that is not acknowledged is resent with the same ``Idempotency-Key``, as the README advises. An
+upload that was aborted is resent with a new key.
 """
 
 import io
@@ -19,31 +22,39 @@ from PIL import Image
 
 URL, FOLDER, PATIENCE_S = sys.argv[1], Path(sys.argv[2]), float(sys.argv[3])
 AT_ONCE = 4
-# No connection is kept: the service leads each new one to who is the master by then, or to a pod that was it
-# and can't answer.
+# Keep-alive is off, so the service routes every request afresh: to the current master, or to a former
+# master's pod that cannot respond.
 http = httpx.Client(
     base_url=URL, timeout=6, trust_env=False, limits=httpx.Limits(max_keepalive_connections=0)
 )
 
 
 def insist(method: str, path: str, deadline: float, **request: Any) -> httpx.Response:
-    """The same request until the answer is 200, or it is aborted, for good."""
+    """Repeat a request until the response is 200 or a final abort. Exit with an error after ``deadline``."""
     while True:
         try:
-            answer = http.request(method, path, **request)
-            said = f"{answer.status_code} {answer.text[:200]}"
+            response = http.request(method, path, **request)
+            last_outcome = f"{response.status_code} {response.text[:200]}"
         except httpx.TransportError as error:
-            said = repr(error)
+            last_outcome = repr(error)
         else:
-            if answer.status_code == 200 or (answer.status_code == 503 and answer.json().get("aborted")):
-                return answer
+            if response.status_code == 200 or (
+                response.status_code == 503 and response.json().get("aborted")
+            ):
+                return response
         if time.monotonic() > deadline:
-            sys.exit(f"{method} {path}: no 200 in time, at last {said}")
+            sys.exit(f"{method} {path}: no 200 in time, at last {last_outcome}")
         time.sleep(0.2)
 
 
 def one() -> tuple[float, float]:
-    """Two greys, which are black and white when equalized. Seconds until it was taken, and then done."""
+    """Upload one image and check its result.
+
+    The image has two shades of grey, which equalization turns into black and white.
+
+    Returns:
+        The seconds until the upload was acknowledged, and the further seconds until its result was checked.
+    """
     light = np.random.default_rng().random((2500, 300)) < 0.5
     file = io.BytesIO()
     Image.fromarray(np.where(light, 140, 90).astype(np.uint8)).save(file, "PNG")
@@ -53,7 +64,7 @@ def one() -> tuple[float, float]:
         stored = insist("POST", "/upload", sent + PATIENCE_S, files=files, headers=key).json()
     (FOLDER / "begun").touch()
     taken = time.monotonic()
-    deadline = taken + 2 * PATIENCE_S  # they may go more than once
+    deadline = taken + 2 * PATIENCE_S  # the workers may be lost more than once
     while (job := insist("GET", f"/jobs/{stored['job_id']}", deadline).json())["state"] != "done":
         if job["state"] in ("failed", "aborted") or time.monotonic() > deadline:
             sys.exit(f"acknowledged, and not done: {job}")
@@ -65,6 +76,7 @@ def one() -> tuple[float, float]:
 
 
 def upload_on(_: int) -> list[tuple[float, float]]:
+    """Upload until FOLDER/enough exists, and return the two durations of each upload."""
     waits = [one()]
     while not (FOLDER / "enough").exists():
         waits.append(one())

@@ -1,7 +1,7 @@
-"""What several instruments share.
+"""This package holds the code that several verification tools share, including option parsers.
 
-patience       until something is so, trying until it is done, sending an upload until its outcome is known
-five_workers   five worker processes, as their clients and who harms them see them
+patience       polling, retrying, and resending an upload until its outcome is known
+five_workers   five worker processes, as seen by a client or a fault injector
 """
 
 import argparse
@@ -12,7 +12,12 @@ from app.place import number_of as number_of
 
 
 def names_of(what: str, known: Collection[str]) -> Callable[[str], tuple[str, ...]]:
-    """Some of these names, as an option's ``type``: given with commas between, taken in the order known."""
+    """Return an argparse ``type`` that parses a comma-separated list of names.
+
+    Args:
+        what: The noun for one such name in error messages, for example "row".
+        known: The valid names. The parsed tuple follows this order, whatever order the user gave.
+    """
 
     def parse(text: str) -> tuple[str, ...]:
         given = [name.strip() for name in text.split(",")]
@@ -25,7 +30,10 @@ def names_of(what: str, known: Collection[str]) -> Callable[[str], tuple[str, ..
 
 
 def folder(text: str) -> Path:
-    """One to write into, as an option's ``type``: made now, since what is measured is written at the end."""
+    """Create an output directory and return its path, for use as an argparse ``type``.
+
+    Results are written only at the end of a run, so the directory is created now to report a bad path early.
+    """
     path = Path(text)
     try:
         path.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,4 @@
-"""Waiting until something is so, and trying until something is done: each for a limited time."""
+"""This module provides polling and retry loops with time limits, including those for uploads."""
 
 import json
 import logging
@@ -26,9 +26,17 @@ def until(
     sleep: Callable[[float], object] = eventlet.sleep,
     otherwise: Exception | None = None,
 ) -> Seen:
-    """What ``look`` sees: the first that is true, or after ``for_s`` seconds the last. Raises as it does.
+    """Poll ``look`` until it returns a true value or ``for_s`` seconds have passed.
 
-    ``sleep``: where no green thread is to go on meanwhile, ``time.sleep``. ``otherwise``: raised at the end.
+    Exceptions from ``look`` propagate.
+
+    Args:
+        every_s: The pause between two polls.
+        sleep: The function that pauses. Pass ``time.sleep`` if no green thread should run in the meantime.
+        otherwise: An exception to raise on timeout.
+
+    Returns:
+        The first true value, or the last value on timeout.
     """
     deadline_s = time.monotonic() + for_s
     while not (seen := look()) and time.monotonic() < deadline_s:
@@ -39,7 +47,10 @@ def until(
 
 
 def end_by_signals() -> None:
-    """Raise KeyboardInterrupt in this green thread: one of kazoo's, if it runs just then, would drop it."""
+    """Make SIGINT and SIGTERM raise KeyboardInterrupt in the calling green thread.
+
+    By default the exception goes to whichever green thread is running, and a thread of kazoo would drop it.
+    """
     main = eventlet.getcurrent()
 
     def end(number: int, frame: object) -> None:
@@ -52,12 +63,16 @@ def end_by_signals() -> None:
 
 
 def sleep_until(moment_s: float) -> None:
-    """By ``time.monotonic``."""
+    """Sleep until ``time.monotonic()`` reaches ``moment_s``."""
     eventlet.sleep(max(0.0, moment_s - time.monotonic()))
 
 
 def insist(act: Callable[[], object], for_s: float = 20.0) -> None:
-    """Until it ends well, or for a while: it may need a server, which may be away for a moment."""
+    """Retry ``act`` until it succeeds, because a server that it needs may be briefly unavailable.
+
+    Only the errors in ``NOT_A_RESULT`` are retried. After ``for_s`` seconds the function returns without
+    raising.
+    """
     deadline = zk.Deadline(for_s)
     while True:
         try:
@@ -71,20 +86,21 @@ def insist(act: Callable[[], object], for_s: float = 20.0) -> None:
 
 
 Ending: TypeAlias = Literal["stored", "refused", "in doubt"]
-# Right to the byte; absent: there is no such job; unknown: its result was no longer kept.
+# "right": the result is exactly correct. "absent": there is no such job. "unknown": the result had already
+# been discarded. "unseen": the job's state was never observed.
 Found: TypeAlias = Literal["right", "wrong", "failed", "unfinished", "absent", "unknown", "unseen"]
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A worker's. ``status`` 0: nobody listens there, so nothing was asked."""
+    """A worker's HTTP response. Status 0 means that nothing was listening, so no request was made."""
 
     status: int
     body: bytes = b""
 
     @property
     def json(self) -> Any:
-        """None where the body is none."""
+        """The parsed body, or None if the body is not JSON."""
         try:
             return json.loads(self.body)
         except ValueError:
@@ -92,37 +108,51 @@ class Answer:
 
 
 def until_known(
-    send: Callable[[], tuple[Answer | None, bool]],  # also: whether anybody may have acted on it unheard
+    send: Callable[[], tuple[Answer | None, bool]],
     for_s: float,
-    breath_s: Callable[[], float],  # until the next attempt
+    breath_s: Callable[[], float],
     *,
-    stubborn: bool,  # send it again after a refusal, too; in doubt, everybody does so
+    stubborn: bool,
 ) -> Ending:
-    """Send the same upload, with its key, again and again."""
+    """Resend one upload, with the same idempotency key, until its outcome is known or time runs out.
+
+    Args:
+        send: Makes one attempt. It returns the response (None if there was none), and whether a worker may
+            have acted on the request without its response being received.
+        for_s: The time limit for all attempts together.
+        breath_s: Returns the pause before the next attempt.
+        stubborn: Whether to retry after a refusal too. An upload that is in doubt is always retried.
+    """
     deadline, unknown = zk.Deadline(for_s), False
     while True:
-        answer, unheard = send()
-        if answer is not None and answer.status == 200:
+        response, unheard = send()
+        if response is not None and response.status == 200:
             return "stored"
-        # 500 and 504: it may have happened, or may yet. All others say that nothing was stored.
-        unknown = unknown or unheard or answer is None or answer.status in (500, 504)
-        if answer is not None and (answer.json or {}).get("aborted"):
-            return "refused"  # the one decision on it
+        # After 500 or 504 the upload may have been stored, or may still be. Any other status means that
+        # nothing was stored.
+        unknown = unknown or unheard or response is None or response.status in (500, 504)
+        if response is not None and (response.json or {}).get("aborted"):
+            return "refused"  # an abort is final
         if deadline.passed or not (stubborn or unknown):
             return "in doubt" if unknown else "refused"
         eventlet.sleep(breath_s())
 
 
 def became(ask: Callable[[str], Answer | None], job_id: str, right: Callable[[bytes], bool]) -> Found | None:
-    """What there is of an upload's job now, by what ``ask`` gets for a path; None where nobody can say."""
-    answer = ask(f"/jobs/{job_id}")
-    if answer is None or answer.status not in (200, 404):
+    """Return the current state of an upload's job, or None if no worker can report it.
+
+    Args:
+        ask: Sends a GET request for a path, and returns the response or None.
+        right: Returns whether a downloaded result is correct.
+    """
+    response = ask(f"/jobs/{job_id}")
+    if response is None or response.status not in (200, 404):
         return None
-    if answer.status == 404 or (state := answer.json["state"]) == "aborted":
+    if response.status == 404 or (state := response.json["state"]) == "aborted":
         return "absent"
     if state != "done":
         return "failed" if state == "failed" else "unfinished"
-    result = ask(str(answer.json["download"]))
+    result = ask(str(response.json["download"]))
     if result is None or result.status not in (200, 410):
         return None
     return "unknown" if result.status == 410 else "right" if right(result.body) else "wrong"

@@ -1,10 +1,13 @@
-"""``make matrix``: mechanisms in rows, guarantees in columns, measured and not asserted.
+"""This package implements ``make matrix``, which measures the guarantees that each replication mechanism
+keeps.
 
-mechanisms   the rows, and what theory says of each
-schedule     one nemesis for all of them, out of a seed
-systems      what each row is about
-play         a system's clients and what befalls it, as chaos has them; all rows side by side; the judgement
-table        what came out
+The table has a row for each mechanism and a column for each guarantee.
+
+mechanisms   the rows, and the guarantees that theory gives for each
+schedule     the fault schedule, derived from a seed and shared by all rows
+systems      the running system behind each row
+play         clients and fault injection (also used by chaos); runs all rows at once and checks the histories
+table        the results as text, JSON and HTML
 """
 
 import argparse
@@ -20,14 +23,16 @@ SUMMARY = "Which mechanism keeps which guarantee, without faults and under them.
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    add, told = parser.add_argument, f"only these of {', '.join(NAMES)}"
-    add("--rows", type=names_of("row", NAMES), default=NAMES, metavar="NAME[,NAME]", help=told)
+    """Add the options of ``python -m proof matrix`` to the parser."""
+    add, help_text = parser.add_argument, f"only these of {', '.join(NAMES)}"
+    add("--rows", type=names_of("row", NAMES), default=NAMES, metavar="NAME[,NAME]", help=help_text)
     add("--seed", type=int, default=time.time_ns() % 100_000, metavar="N", help="repeats a run's choices")
     add("--json", action="store_true", help="one JSON object instead of the table")
     add("--html", type=folder, metavar="DIR", help="write the table as pages, with timelines")
 
 
 def measure(hosts: str, options: argparse.Namespace) -> str:
+    """Run the matrix on the ensemble at ``hosts``, print the results and return the verdict's outcome."""
     from proof.matrix import play, table
 
     if "LAB_CONTROL" not in os.environ:
@@ -35,8 +40,8 @@ def measure(hosts: str, options: argparse.Namespace) -> str:
     rows = play.measure(hosts, options.rows, options.seed)
     verdict = table.verdict(rows)
     if options.json:
-        said = {"verdict": verdict.outcome, "sentence": verdict.sentence}
-        print(json.dumps({**table.as_json(rows, options.seed), **said}))
+        summary = {"verdict": verdict.outcome, "sentence": verdict.sentence}
+        print(json.dumps({**table.as_json(rows, options.seed), **summary}))
     else:
         print(table.as_text(rows, options.seed), end="\n\n")
     if options.html is not None:

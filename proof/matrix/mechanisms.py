@@ -1,4 +1,4 @@
-"""The ways to keep copies that the matrix compares, and what theory promises of each."""
+"""This module lists the replication mechanisms that the matrix compares, and their theoretical guarantees."""
 
 from dataclasses import dataclass
 
@@ -9,18 +9,25 @@ EVERYTHING = frozenset(GUARANTEES)
 
 @dataclass(frozen=True, slots=True)
 class Mechanism:
-    """One way to keep copies: a row of the matrix.
+    """A replication mechanism, which is one row of the matrix.
 
-    *Promised* is what no history can break, with faults or without, as long as the implementation is right: a
-    violation there is a fault of ours. Of the other guarantees theory says nothing good. That a run keeps
-    them all the same means that it has not been seen, and no more.
+    No history can violate a *promised* guarantee, with or without faults, as long as the implementation is
+    correct. Such a violation is therefore a bug in this project. Theory does not give the other
+    guarantees: if a run keeps one of them, that only means that no violation was observed.
+
+    Attributes:
+        name: The identifier on the command line and in JSON.
+        title: The label in the table.
+        does: One sentence on how the mechanism works.
+        promised: The guarantees that it keeps in theory.
+        because: Why it keeps these guarantees and no others.
     """
 
-    name: str  # as it is given on a command line, and written in JSON
-    title: str  # as the table has it
-    does: str  # what it does, in a sentence
-    promised: frozenset[Guarantee]  # the guarantees that theory forbids it to break
-    because: str  # why these, and no others
+    name: str
+    title: str
+    does: str
+    promised: frozenset[Guarantee]
+    because: str
 
 
 MECHANISMS = (
@@ -69,4 +76,5 @@ NAMES = tuple(mechanism.name for mechanism in MECHANISMS)
 
 
 def named(name: str) -> Mechanism:
+    """Return the mechanism with this name."""
     return MECHANISMS[NAMES.index(name)]

@@ -1,14 +1,14 @@
-"""What is done to every row, and when: one nemesis for all, from one seed. Pure values.
+"""This module derives the fault schedule of all matrix rows from one seed. It has no side effects.
 
-First nothing, then the standard faults, one after the other:
+A run begins with a period without faults. The standard faults follow in this order:
 
-    a cut replica       two replicas at a time are cut off; between that, the writer from all but one or two
-    a crashed one       a replica's host dies and comes back; so does one of ZooKeeper's servers
-    a cut follower      one of ZooKeeper's followers is cut off from its leader, with its clients
-    a killed leader     ZooKeeper's leader
+    replica partitions  two replicas at a time are cut off; in between, the writer reaches only one or two
+    crashes             a replica host crashes and restarts, and so does a ZooKeeper server
+    follower partition  a ZooKeeper follower, with its clients, is cut off from its leader
+    leader crash        the ZooKeeper leader is killed
     concurrent writers  all clients write, not only the first
 
-A row carries out what concerns its participants, the matrix what concerns ZooKeeper's servers.
+Each row injects the faults of its own participants. The matrix injects those of the ZooKeeper servers.
 """
 
 import random
@@ -17,8 +17,9 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from app.demo.faults import Fault
 
-# To a row's participants; "maim" leaves the writer a way to the replicas named alone, from its next write's
-# ``VERSION_KNOWN`` on. The others are for a server in that role.
+# The first four apply to a row's participants. "maim" cuts the writer off from all replicas except the named
+# ones, once its next write reaches ``VERSION_KNOWN``. The last three apply to the ZooKeeper server that has
+# the named role.
 Verb: TypeAlias = Literal[
     Fault.CUT, Fault.CRASH, "maim", "all write", "partition follower", "kill leader", "kill another"
 ]
@@ -29,22 +30,30 @@ READERS = ("bob", "carol", "dave")
 CLIENTS = (WRITER, *READERS)
 
 CALM_S = 10.0
-# After calm all clients read, it is quiet, and all read again.
+# After the period without faults all clients read, pause for QUIET_S, and read again.
 QUIET_S = 1.3
 READING_S = 2.5
 STORM_AT_S = CALM_S + READING_S + QUIET_S + READING_S
 _CUT_S = 0.9
-# A writer that reaches too few gives up after a second; meanwhile, and after it, others read.
+# A writer that reaches too few replicas gives up after a second. The other clients read during and after that
+# second.
 _MAIMED_S = 1.8
 _REST_S = 0.4
 _CRASHED_S = 3.5  # longer than a session
-# A follower that hears no leader says so after three seconds, and serves no client from then on.
+# A follower notices after three seconds that its leader is unreachable, and then stops serving clients.
 _PARTED_S = 2.7
 _LEADERLESS_S = 4.0
 
 
 class Deed(NamedTuple):
-    """One fault: when, in seconds after the beginning, for how long, what, and to which participants."""
+    """A scheduled fault.
+
+    Attributes:
+        at_s: The start, in seconds from the beginning of the run.
+        for_s: The duration.
+        verb: The kind of fault.
+        whom: The numbers of the affected replicas. For "maim", the replicas that the writer can still reach.
+    """
 
     at_s: float
     for_s: float
@@ -53,7 +62,7 @@ class Deed(NamedTuple):
 
 
 def deeds(seed: int) -> list[Deed]:
-    """What is done to a row, phase after phase."""
+    """Return the fault schedule for a seed, phase by phase."""
     choose, found, at_s = random.Random(seed), list[Deed](), STORM_AT_S + 1.0
     for phase in _phases(choose):
         found += [deed._replace(at_s=at_s + deed.at_s) for deed in phase]
@@ -62,12 +71,12 @@ def deeds(seed: int) -> list[Deed]:
 
 
 def end_of(some: Iterable[Deed]) -> float:
-    """When they have been undone, and the clients have had a moment since."""
+    """Return the time at which these faults are healed and the clients have had a moment to continue."""
     return max(deed.at_s + deed.for_s for deed in some) + 1.5
 
 
 def _phases(choose: random.Random) -> Iterator[Iterable[Deed]]:
-    """Each begins when the one before has been undone."""
+    """Yield the faults of each phase. Their times count from the end of the previous phase."""
     yield _cuts(choose)
     first, second = choose.sample(range(1, REPLICAS + 1), 2)
     yield (
@@ -93,6 +102,6 @@ def _cuts(choose: random.Random) -> Iterator[Deed]:
 
 
 def _two_pairs(choose: random.Random) -> tuple[tuple[int, ...], tuple[int, ...]]:
-    """Four different replicas: one that misses the first write doesn't miss the second."""
+    """Return two disjoint pairs of replicas, so that no replica misses both of two writes."""
     four = choose.sample(range(1, REPLICAS + 1), 4)
     return tuple(four[:2]), tuple(four[2:])

@@ -1,9 +1,14 @@
-"""The systems of the matrix: what each of its rows is about.
+"""This module implements the system under test for each row of the matrix.
 
-A system has sessions and links of its own. A key is what a client reads or writes:
-most systems have one for each act, which ``begin`` names; of a primary-backup pair each transaction is one.
-An operation without a result raises one of NOT_A_RESULT. ``victims`` says who is harmed here where some
-replicas are, and ``maimed`` who, where the writer is left a way to some alone.
+Each system has its own sessions and links, and all systems have the same methods:
+
+- ``open`` starts the participants, and ``close`` stops them.
+- ``begin`` starts an act, which is a period of the run with its own keys.
+- ``key_to_write`` and ``key_to_read`` choose a key. Most systems have one key per act. In primary-backup,
+  each transaction is a key.
+- ``write`` and ``read`` perform an operation. Without a result they raise an error from ``NOT_A_RESULT``.
+- ``victims`` translates the schedule's replica numbers into this system's fault targets.
+- ``maimed`` returns the targets to cut when the writer should reach only some replicas.
 """
 
 import os
@@ -42,7 +47,7 @@ from app.zookeeper.surroundings import around
 from proof.common.patience import until
 from proof.matrix.schedule import CLIENTS, REPLICAS, WRITER
 
-# A host or a member that is silent this long is dead; the clients' sessions outlive every fault.
+# A host or member that is silent for this long counts as dead. Client sessions outlive every fault.
 HOST_SESSION_S = 3.0
 CLIENT_SESSION_S = 10.0
 # The longest that one operation may take before its caller is in doubt.
@@ -52,45 +57,58 @@ STEP_S = 20.0
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where a system lives."""
+    """The environment in which a system runs.
 
-    follower: str  # the server that will be cut off from its leader
-    others: str  # all other servers
-    chroot: str  # its own root, prepared
-    folder: Path  # for its participants' disks
-    seed: int  # of what its clients choose
+    Attributes:
+        follower: The address of the server that will be cut off from its leader.
+        others: The addresses of all other servers.
+        chroot: The system's own root znode, already prepared.
+        folder: The directory for its participants' disks.
+        seed: The seed for its clients' choices.
+    """
+
+    follower: str
+    others: str
+    chroot: str
+    folder: Path
+    seed: int
 
     def home(self, client: str) -> str:
-        """The servers of a client: carol's is the one that will be cut off."""
+        """Return the servers that a client connects to. Only carol uses the follower that will be cut off."""
         return self.follower if client == "carol" else self.others
 
     def session(self, link: Link) -> Any:
-        """A client's, over that link."""
+        """Open a client's ZooKeeper session through ``link``."""
         return zk.connect(
             link.hosts, chroot=self.chroot, session_timeout_s=CLIENT_SESSION_S, deadline_s=STEP_S
         )
 
 
-# By name: all that is cut, crashed and healed with it.
+# Maps a participant's name to the objects that are cut, crashed and healed with it.
 Victims: TypeAlias = Mapping[str, Sequence[Any]]
 
 
 class OneKey:
-    """Each act has one key, for all clients."""
+    """Base class for systems in which all clients share one key per act."""
 
     _key = ""
 
     def begin(self, act: str) -> None:
+        """Start an act, whose name becomes the key."""
         self._key = act
 
     def key_to_write(self, client: str) -> str:
+        """Return the key of the current act."""
         return self._key
 
     key_to_read = key_to_write
 
 
 class ByClient(OneKey):
-    """One way for each client, an actor or a link; harmed is one each: replica i stands for client i."""
+    """Base class for systems whose fault targets are the clients' own actors or links.
+
+    A fault that is scheduled for replica i is injected into client i.
+    """
 
     def __init__(self, place: Place) -> None:
         self._place = place
@@ -98,25 +116,33 @@ class ByClient(OneKey):
         self._sessions: dict[str, Any] = {}
 
     def victims(self, replicas: Sequence[int]) -> Victims:
-        return {CLIENTS[one - 1]: [self._ways[CLIENTS[one - 1]]] for one in replicas if one <= len(CLIENTS)}
+        """Return the actors or links of the clients with these numbers."""
+        return {
+            CLIENTS[number - 1]: [self._ways[CLIENTS[number - 1]]]
+            for number in replicas
+            if number <= len(CLIENTS)
+        }
 
     def maimed(self, kept: Sequence[int]) -> Victims:
+        """Return the writer's actor or link, whatever ``kept`` is."""
         return {WRITER: [self._ways[WRITER]]}
 
     def close(self) -> None:
+        """Close all sessions, actors and links."""
         for session in self._sessions.values():
             zk.disconnect(session)
-        for way in self._ways.values():
-            way.close()
+        for target in self._ways.values():
+            target.close()
 
 
 class WatchedConfig(ByClient):
-    """A configuration carried by DataWatch: a pod for each client, which reads its own pod's copy.
+    """A configuration that is replicated by DataWatch. Each client has a pod and reads that pod's copy.
 
-    The parameters of an act are keys of the configuration.
+    The key of each act is a key of the configuration.
     """
 
     def open(self) -> None:
+        """Start a pod for each client, and publish the initial configuration."""
         for client in CLIENTS:
             home, roles = self._place.home(client), partial(self._roles, client)
             self._ways[client] = Actor(home, self._place.chroot, HOST_SESSION_S, roles)
@@ -128,11 +154,13 @@ class WatchedConfig(ByClient):
         return [ConfigReplica(session, f"pod-{client}")]
 
     def write(self, client: str, key: str, value: str) -> Version | None:
+        """Publish the value, and return its version."""
         if not self._ways[client].alive:
             raise Refused("its pod is down: nothing was sent")
         return publish(self._sessions[client], {key: value}, timeout_s=OPERATION_S).mzxid, ""
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Return the value and the version in the client's local copy."""
         pod = self._ways[client]
         copy = pod.roles[0].copy if pod.alive else None
         if copy is None or copy.value is None:
@@ -141,48 +169,54 @@ class WatchedConfig(ByClient):
 
 
 class Plain(ByClient):
-    """One znode on ZooKeeper itself, whose servers are the replicas.
+    """A single znode, replicated by the ZooKeeper servers themselves.
 
-    Writes set it whatever is there; a read is a get from the client's own server. Here a "cut replica" is a
-    client that is cut off from its server, and a "crashed" one a connection that breaks: a server's own
-    faults are the matrix's to make.
+    A write is an unconditional set, and a read is a get from the client's own server. Here a "cut replica"
+    is a client that is cut off from its server, and a "crashed replica" is a broken connection. Faults of
+    the servers themselves are injected by the matrix.
     """
 
     def open(self) -> None:
+        """Connect each client through its own link."""
         for client in CLIENTS:
             self._ways[client] = around().link(self._place.home(client))
             self._sessions[client] = self._place.session(self._ways[client])
 
     def begin(self, act: str) -> None:
+        """Start an act and create its znode."""
         super().begin(act)
         zk.ensure(self._sessions[WRITER], (f"/{act}",), zk.Deadline(STEP_S))
 
     def write(self, client: str, key: str, value: str) -> Version | None:
+        """Set the znode unconditionally, and return the version of the write."""
         done = self._sessions[client].set_async(f"/{key}", value.encode())
         return zk.wait(done, zk.Deadline(OPERATION_S)).mzxid, ""
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Return the value and the version that the client's server has."""
         return self._get(client, key, zk.Deadline(OPERATION_S))[:2]
 
     def _get(self, client: str, key: str, deadline: zk.Deadline) -> tuple[Value, Version | None, int]:
-        """The value, when it was written, and the znode's version."""
+        """Return the value, the version of its write (the mzxid), and the znode's data version."""
         data, stat = zk.wait(self._sessions[client].get_async(f"/{key}"), deadline)
         return data.decode() or None, (stat.mzxid, ""), stat.version
 
 
 class Synced(Plain):
-    """The same, with a sync before each get: the server catches up with its leader first."""
+    """A single znode that is read with a sync before each get."""
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Let the client's server catch up with its leader, then read from that server."""
         deadline = zk.Deadline(OPERATION_S)
         zk.wait(self._sessions[client].sync_async(f"/{key}"), deadline)
         return self._get(client, key, deadline)[:2]
 
 
 class Checked(Plain):
-    """A write replaces what its writer has seen, and nothing else; a read is checked by the leader."""
+    """A single znode with conditional writes, and with reads that the ZooKeeper leader confirms."""
 
     def write(self, client: str, key: str, value: str) -> Version | None:
+        """Read the znode's version and set it conditionally. Retry after a conflict."""
         deadline = zk.Deadline(OPERATION_S)
         while True:
             seen = self._get(client, key, deadline)[2]
@@ -191,43 +225,53 @@ class Checked(Plain):
                 return zk.wait(done, deadline).mzxid, ""
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Read the znode and confirm its version in a transaction. Retry if it is out of date."""
         deadline = zk.Deadline(OPERATION_S)
         while True:
             value, version, seen = self._get(client, key, deadline)
             check = self._sessions[client].transaction()
             check.check(f"/{key}", seen)
-            with suppress(zk.TransactionFailed):  # it was old, or has changed meanwhile
+            with suppress(zk.TransactionFailed):  # the value was stale, or has changed since the get
                 zk.commit(check, deadline)
                 return value, version
 
 
-# -- primary-backup among three members; each transaction is a key of its own, written once --
-#
-# node-1 lives at the follower that will be cut off, and leads in the beginning. A client asks the member that
-# believes to lead, so now and then a deposed one.
+# -- primary-backup among three members --
 
 _MEMBERS = 3
-# node-1's session: it runs out well before its server notices, after three seconds, that it is alone.
+# node-1's session expires well before its server notices, after three seconds, that it is partitioned.
 _SHORT_SESSION_S = 1.0
-# A reader asks for one of this many last transactions: old ones are settled.
+# Readers choose among this many recent transactions, because older ones are already settled.
 _RECENT = 4
 
 
 class ThroughPrimary:
-    """Writes and reads go through the primary."""
+    """A primary-backup group of three members, in which writes and reads go through the primary.
+
+    Each transaction is a separate key that is written once. A client asks any member that believes it is
+    the primary, so it sometimes asks a deposed primary. node-1 is the first primary, and by default it is
+    connected to the follower that will be cut off.
+
+    Attributes:
+        payloads: The payload, by key, of each transaction that may still be read.
+    """
 
     def __init__(self, place: Place, homes: Sequence[tuple[str, float]] = ()) -> None:
-        """``homes``: the servers of each member, and its session's timeout."""
+        """Create the members without starting them.
+
+        Args:
+            homes: The servers and the session timeout of each member.
+        """
         self._place = place
         self._choose = random.Random(place.seed)
-        self._disks: list[Any] = [os] * _MEMBERS  # the calls by which each keeps its copies
+        self._disks: list[Any] = [os] * _MEMBERS  # the file system calls of each member
         elsewhere = place.others, HOST_SESSION_S
         homes = homes or ((place.follower, _SHORT_SESSION_S), *[elsewhere] * (_MEMBERS - 1))
         self._actors = [
             Actor(hosts, place.chroot, session_s, partial(self._roles, number))
             for number, (hosts, session_s) in enumerate(homes, 1)
         ]
-        self.payloads: dict[str, str] = {}  # of transactions that may still be asked for
+        self.payloads: dict[str, str] = {}
         self._numbers = count(1)
         self._recent: deque[str] = deque(maxlen=_RECENT)
         self._act = ""
@@ -239,6 +283,7 @@ class ThroughPrimary:
         return Disk(self._place.folder / f"node-{number}", self._disks[number - 1])
 
     def open(self) -> None:
+        """Start the members in order, and wait for a primary and a backup. Raises Unreachable on timeout."""
         for actor in self._actors:
             actor.start()
             until(self._leading, STEP_S, otherwise=Unreachable("no member leads"))
@@ -246,25 +291,29 @@ class ThroughPrimary:
             raise Unreachable("the member that leads has no backup")
 
     def stands(self, for_s: float) -> bool:
-        """Wait this long until a primary leads and a backup is recorded; says whether it is so."""
+        """Wait up to ``for_s`` seconds for a primary with a recorded backup. Return whether there is one."""
         return until(lambda: any(primary.epoch.backup for primary in self._leading()), for_s, 0.1)
 
     def begin(self, act: str) -> None:
+        """Start an act, whose name becomes the prefix of new keys."""
         self._act = act
         self._recent.clear()
 
     def key_to_write(self, client: str) -> str:
+        """Return the key of a new transaction."""
         key = f"{self._act}/order-{next(self._numbers)}"
         self.payloads[key] = ""
         self._recent.append(key)
         return key
 
     def key_to_read(self, client: str) -> str:
+        """Return the key of a recent transaction. Raises Refused if there is none yet."""
         if not self._recent:
             raise Refused("nothing has been written yet")
         return self._choose.choice(self._recent)
 
     def write(self, client: str, key: str, value: str) -> Version | None:
+        """Submit the value to a primary. Transactions have no version, so the result is None."""
         self._submit(self._primary(), key, value)
         return None
 
@@ -273,6 +322,7 @@ class ThroughPrimary:
         primary.submit(self._job(key), value.encode())
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Return the payload that a primary reports, and None for the version."""
         return self._read(self._primary(), key), None
 
     def _read(self, primary: Primary, key: str) -> str | None:
@@ -281,13 +331,13 @@ class ThroughPrimary:
 
     @staticmethod
     def _job(key: str) -> str:
-        """The transaction's id: keys are unique in a row, and a row has a root of its own."""
+        """Return a key's transaction id, which is unique because each row has its own root."""
         return key.replace("/", "-")
 
     # -- roles --
 
     def _members(self) -> list[tuple[int, Member]]:
-        """(number, member) of those that live."""
+        """Return the number and the member object of each running member."""
         return [
             (number, role)
             for number, actor in enumerate(self._actors, 1)
@@ -298,11 +348,11 @@ class ThroughPrimary:
         return list(self._primaries().values())
 
     def _primaries(self) -> dict[int, Primary]:
-        """By the number of the member, and so of its server."""
+        """Return the members that believe they are the primary, by member number."""
         return {number: member.primary for number, member in self._members() if member.primary}
 
     def _primary(self) -> Primary:
-        """One of the members that believe to lead."""
+        """Choose one of the members that believe they are the primary."""
         if not (leading := self._leading()):
             raise NoBackup("no member leads at the moment: nothing was written")
         return self._choose.choice(leading)
@@ -310,27 +360,31 @@ class ThroughPrimary:
     def _backing_up(self) -> list[int]:
         return [number for number, member in self._members() if member.backup]
 
-    # -- faults: to one member at a time, as that is what the protocol survives --
+    # -- faults: one member at a time, which is what the protocol tolerates --
 
     def victims(self, replicas: Sequence[int]) -> Victims:
+        """Return the single member that corresponds to the first replica number."""
         return self.bodies(replicas[0] % _MEMBERS + 1)
 
     def maimed(self, kept: Sequence[int]) -> Victims:
-        """The primary loses its backup, if it has one."""
+        """Return the backup, if there is one, so that the primary loses it."""
         return self.bodies(*self._backing_up()[:1])
 
     def bodies(self, *numbers: int) -> Victims:
+        """Return the members with these numbers as fault targets."""
         return {f"node-{number}": [self._actors[number - 1]] for number in numbers}
 
     def close(self) -> None:
+        """Stop all members."""
         for actor in self._actors:
             actor.close()
 
 
 class BackupsCopy(ThroughPrimary):
-    """Writes go through the primary; a read is of the disk of the member that believes to back up."""
+    """A primary-backup group in which reads bypass the primary."""
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Read the payload from the disk of a member that believes it is the backup."""
         if not (backups := self._backing_up()):
             raise Refused("no member backs up at the moment")
         disk = self._disk(self._choose.choice(backups))
@@ -338,32 +392,37 @@ class BackupsCopy(ThroughPrimary):
         return (None if payload is None else payload.decode()), None
 
 
-# -- four quorum protocols over the same five replicas: the notes', R+W <= N, without write-back, and whole --
-#
-# Each replica's host is a participant that can be cut off or die. Clients reach the replicas from three
-# sites, each with a link of its own to each host: the writer's, that of the follower which will be cut off,
-# and the others'. "Maimed", the writer is cut off in the middle of its next write: when it has the answers
-# that give its version, and before any replica has the value.
+# -- four quorum protocols on five replicas: naive, R+W <= N, without write-back, and full --
 
 
 class WithoutWriteBack(Register):
-    """A regular register (Lamport 1986): a read that meets a write half done makes nothing of it."""
+    """A regular register (Lamport 1986): a read that finds a partial write does not complete that write."""
 
     def read(self) -> Versioned:
-        """The newest of R replies, wherever it is held. Raises TooFewReplicas."""
-        seen = self._query(self._quorum.r, zk.Deadline(self._timeout_s))
-        return newest(answer.held for answer in seen.values())
+        """Return the newest of R replies, however few replicas hold it. Raises TooFewReplicas."""
+        replies = self._query(self._quorum.r, zk.Deadline(self._timeout_s))
+        return newest(reply.held for reply in replies.values())
 
 
 class Registers(OneKey):
-    """Hosts, three sites, one register for each client."""
+    """A quorum register on five replicas, with one register object for each client.
+
+    Each replica host can be cut off or crash. Clients reach the replicas from three sites, and each site
+    has its own link to each replica. One site is the writer's, one is at the follower that will be cut
+    off, and the remaining clients share the third.
+
+    Args:
+        protocol: The register class under test.
+        root: The path above the quorum objects, if other processes serve the replicas. In that case this
+            system starts no hosts.
+    """
 
     def __init__(
         self,
         place: Place,
         protocol: type[Register] | type[NotesRegister] = Register,
         quorum: Quorum | None = None,
-        root: str = "",  # above the objects, where others serve the replicas: then there are no hosts here
+        root: str = "",
     ) -> None:
         quorum = quorum or Quorum()
         self._place = place
@@ -382,6 +441,7 @@ class Registers(OneKey):
         self._progress = WriteProgress(self._moments, max(quorum.r, quorum.w))
 
     def open(self) -> None:
+        """Start the hosts, connect the sites, and wait until all hosts are registered."""
         for host in self._hosts:
             host.start()
         for client in CLIENTS:
@@ -393,7 +453,8 @@ class Registers(OneKey):
         until(lambda: len(zk.wait(hosts(), zk.Deadline(STEP_S))) == REPLICAS, STEP_S, otherwise=late)
 
     def begin(self, act: str) -> None:
-        # No operation of the clients', so it may take longer than one of theirs.
+        """Create the act's quorum object, and each client's register for it."""
+        # Creation is not a client operation, so it has a longer timeout.
         self._register(self._replicas(act, WRITER), timeout_s=STEP_S).create()
         for client in CLIENTS:
             replicas = self._replicas(act, client)
@@ -402,33 +463,43 @@ class Registers(OneKey):
         super().begin(act)
 
     def write(self, client: str, key: str, value: str) -> Version | None:
+        """Write through the client's register, and return the version of the write."""
         if client == WRITER:
             self._progress.begins()
         return stored(self._registers[client, key], value)
 
     def read(self, client: str, key: str) -> tuple[Value, Version | None]:
+        """Read through the client's register, and return the value and its version."""
         return found(self._registers[client, key])
 
     # -- faults --
 
     def victims(self, replicas: Sequence[int]) -> Victims:
-        """All ways to them, and their hosts; in a chaos run those are others', and stay as they are."""
+        """Return all links to these replicas, and their hosts.
+
+        In a chaos run the hosts belong to the workers, and are not included.
+        """
         return {
-            f"replica-{one}": [
-                *(links[one - 1] for links in self._links.values()),
-                *self._hosts[one - 1 : one],
+            f"replica-{number}": [
+                *(links[number - 1] for links in self._links.values()),
+                *self._hosts[number - 1 : number],
             ]
-            for one in replicas
+            for number in replicas
         }
 
     def maimed(self, kept: Sequence[int]) -> Victims:
-        """The writer's ways to the others, from its next question on; the notes' protocol asks none."""
+        """Return the targets that cut the writer off from all replicas except ``kept``.
+
+        The cut waits until the next write has the replies that determine its version, and comes before any
+        replica has the value. The naive version does not query versions, so its cut is immediate.
+        """
         moment = Moment.VERSION_KNOWN if self._asks_first else None
-        lies_in_wait = SimpleNamespace(cut=partial(self._moments.wait, moment), heal=lambda: None)
+        trigger = SimpleNamespace(cut=partial(self._moments.wait, moment), heal=lambda: None)
         others = [link for replica, link in enumerate(self._links[WRITER], 1) if replica not in kept]
-        return {f"way of {WRITER}": [lies_in_wait, *others]}
+        return {f"way of {WRITER}": [trigger, *others]}
 
     def close(self) -> None:
+        """Close all registers, hosts, sessions and links."""
         for register in self._registers.values():
             register.close()
         for host in self._hosts:
@@ -440,7 +511,7 @@ class Registers(OneKey):
 
     @staticmethod
     def _site(client: str) -> str:
-        """The links that a client uses: the writer has its own, and so has the client at the follower."""
+        """Return the site whose links a client uses. The writer and carol each have their own."""
         return client if client in (WRITER, "carol") else "bob"
 
     def _replicas(self, object_id: str, client: str) -> Replicas:
@@ -452,7 +523,7 @@ def _host(index: int, client: Any) -> list[ReplicaHost]:
 
 
 System: TypeAlias = WatchedConfig | Plain | ThroughPrimary | Registers
-# By the names of the mechanisms.
+# The system for each mechanism name.
 SYSTEMS: dict[str, Callable[[Place], System]] = {
     "datawatch": WatchedConfig,
     "follower": Plain,

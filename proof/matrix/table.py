@@ -1,4 +1,4 @@
-"""What came out: a table with its footnotes and witnesses; JSON; and pages with timelines."""
+"""This module presents the matrix results as a text table with witnesses, as JSON, and as HTML timelines."""
 
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
@@ -32,12 +32,16 @@ _TITLE, _CELL = 36, 12
 _WIDTH = _TITLE + len(HEADS) * (_CELL + 1)
 _WRAPPER = textwrap.TextWrapper(_WIDTH, subsequent_indent="    ", break_long_words=False)
 
-# Mechanism, faults, and the sentence that convicts: several guarantees may fall by one witness.
+# Identifies a witness by mechanism, faults and description. One witness may violate several guarantees.
 Place: TypeAlias = tuple[str, str, str]
 
 
 def cell(row: Measured, guarantee: Guarantee, numbers: Mapping[Place, int]) -> str:
-    """``held 412``, starred where theory forbids otherwise; ``violated`` with its witness's number."""
+    """Return the text of one table cell, such as ``held 412*`` or ``VIOLATED 3``.
+
+    ``held`` is followed by the number of checked operations, and by a star if theory promises the
+    guarantee. ``VIOLATED`` is followed by the witness's number from ``numbers``.
+    """
     finding = row.findings[guarantee]
     if finding.verdict == "violated":
         return f"VIOLATED {numbers[row.mechanism.name, row.faults, finding.sentence]}"
@@ -47,13 +51,13 @@ def cell(row: Measured, guarantee: Guarantee, numbers: Mapping[Place, int]) -> s
 
 
 def numbered(rows: Sequence[Measured]) -> dict[Place, int]:
-    """A number for each witness, row by row."""
+    """Number the witnesses from 1, row by row."""
     witnesses = dict.fromkeys(place for row in rows for place in convicting(row))
     return {place: number for number, place in enumerate(witnesses, 1)}
 
 
 def convicting(row: Measured) -> dict[Place, list[Guarantee]]:
-    """What each of a row's witnesses shows to be violated."""
+    """Return the guarantees that each witness of a row shows to be violated."""
     found: dict[Place, list[Guarantee]] = {}
     for guarantee in GUARANTEES:
         finding = row.findings[guarantee]
@@ -64,15 +68,16 @@ def convicting(row: Measured) -> dict[Place, list[Guarantee]]:
 
 
 def as_text(rows: Sequence[Measured], seed: int) -> str:
+    """Return the table, its legend and the witnesses as plain text."""
     numbers = numbered(rows)
     return "\n".join([*_table(rows, numbers), "", *_footnotes(seed), "", *_witnesses(rows, numbers)])
 
 
 def _table(rows: Sequence[Measured], numbers: Mapping[Place, int]) -> Iterator[str]:
     yield " " * _TITLE + " ".join(f"{head:{_CELL}}" for head in HEADS.values()).rstrip()
-    for mechanism, its in groupby(rows, attrgetter("mechanism")):
+    for mechanism, group in groupby(rows, attrgetter("mechanism")):
         yield mechanism.title
-        for row in its:
+        for row in group:
             label = f"  {FAULTS[row.faults]}, {len(row.history.operations)} operations"
             cells = " ".join(f"{cell(row, guarantee, numbers):{_CELL}}" for guarantee in GUARANTEES)
             yield f"{label:{_TITLE}}{cells}".rstrip()
@@ -96,6 +101,7 @@ def _witnesses(rows: Sequence[Measured], numbers: Mapping[Place, int]) -> Iterat
 
 
 def as_json(rows: Sequence[Measured], seed: int) -> dict[str, Any]:
+    """Return the results as a dictionary that can be serialized to JSON."""
     return {
         "seed": seed,
         "rows": [
@@ -115,7 +121,7 @@ def as_json(rows: Sequence[Measured], seed: int) -> dict[str, Any]:
 
 
 def verdict(rows: Sequence[Measured]) -> Verdict:
-    """On what theory promises."""
+    """Return the verdict of the whole run, which considers only the guarantees that theory promises."""
     broken = [
         f"{row.mechanism.title} is not {guarantee}: {finding.sentence}"
         for row, guarantee, finding in _promised(rows, "violated")
@@ -151,32 +157,35 @@ def _promised(rows: Sequence[Measured], outcome: str) -> Iterator[tuple[Measured
                 yield row, guarantee, finding
 
 
-# -- as pages: the table, and behind each violated cell the timeline that shows it --
+# -- HTML: the table, with a link from each violated cell to its timeline --
 
 
 def write(folder: Path, rows: Sequence[Measured], seed: int) -> Path:
-    """Write the pages; returns the one to open. What else is in the folder stays."""
+    """Write the HTML pages and return the path of the index. Other files in the folder are kept."""
     folder.mkdir(parents=True, exist_ok=True)
     numbers = numbered(rows)
     for row in rows:
         for place, guarantees in convicting(row).items():
             (folder / f"{numbers[place]}.html").write_text(_timeline(row, guarantees), encoding="utf-8")
     template = Template(Path(__file__).with_name("table.html").read_text(encoding="utf-8"), autoescape=True)
-    made = template.render(
+    html = template.render(
         said=verdict(rows), guarantees=GUARANTEES, numbers=numbers, cell=cell, faults=FAULTS, seed=seed,
-        mechanisms=[(mechanism, [*its]) for mechanism, its in groupby(rows, attrgetter("mechanism"))],
+        mechanisms=[(mechanism, [*group]) for mechanism, group in groupby(rows, attrgetter("mechanism"))],
     )  # fmt: skip
     index = folder / "index.html"
-    index.write_text(made, encoding="utf-8")
+    index.write_text(html, encoding="utf-8")
     return index
 
 
 def _timeline(row: Measured, guarantees: Sequence[Guarantee]) -> str:
-    """What these have in common: one witness. Its keys alone are shown, and their time is counted anew."""
-    guilty = row.findings[guarantees[0]].indexes
-    keys = {row.history.operations[index].key for index in guilty}
-    mine = [operation for operation in row.history.operations if operation.key in keys]
-    shown = History.of([*mine, *row.history.faults])
+    """Return the timeline page of the witness that these guarantees share.
+
+    The page shows only the witness's keys, so its times are recomputed for that smaller history.
+    """
+    witness_indexes = row.findings[guarantees[0]].indexes
+    keys = {row.history.operations[index].key for index in witness_indexes}
+    relevant = [operation for operation in row.history.operations if operation.key in keys]
+    shown = History.of([*relevant, *row.history.faults])
     finding = judge_all(shown, together=True)[guarantees[0]]
     witness = tuple(shown.operations[index] for index in finding.indexes)
     title = f"{row.mechanism.title}, {FAULTS[row.faults]}"

@@ -1,1 +1,1 @@
-"""Jobs that only a chaos run has: its workers find them beside the built-in ones."""
+"""This package holds the jobs that the workers of a chaos run load in addition to the built-in ones."""
