@@ -8,9 +8,11 @@ failing_call       finds the call in which a submission raised an exception
 rubric, result     turn the outcomes into points, and define the result and its JSON form
 console            prints the result for the student
 
-For each assignment, beside its file in ``homework``; a week of another course has them beside its demo:
-eventual_cases     the cases, what is said of each, and where the answer counts
-eventual_in_place  what leads from our code to the answer's functions, where these aren't called alike
+Each assignment in ``homework`` has the two modules below, shown here for ``eventual``. A plug-in course
+module keeps them next to its demo.
+
+eventual_cases     the test cases, their feedback, and the functions that a submission replaces
+eventual_in_place  adapts the submission to the project's code, where their interfaces differ
 """
 
 from dataclasses import dataclass
@@ -25,14 +27,24 @@ POINTS = (50, 30, 20)  # what each step is worth: the test cases, the simulation
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """Where an answer counts: in ``ours``, from the top or beside the cases, it replaces these functions."""
+    """The functions that a submission replaces, and the runs that then test it.
+
+    Attributes:
+        ours: The file of the reference solution, relative to the project root or to the test cases.
+        functions: The names that the submission replaces in that file, separated by ", ".
+        world: The simulation workload to run.
+        demo: The demo to run.
+        seeds: The number of seeds to simulate, the same on every machine. It is enough to kill each mutant
+            in ``proof/mutants`` that a submission could resemble.
+        first: The first seed. It is chosen to expose a common mistake if the lowest seeds do not.
+    """
 
     ours: str
     functions: str
-    world: str  # of the simulation
+    world: str
     demo: str
-    seeds: int  # enough for each of proof/mutants that an answer could be, and the same on any machine
-    first: int = 1  # one that convicts a usual mistake, where the first ones don't
+    seeds: int
+    first: int = 1
 
 
 Severity = Literal["failed", "nearly correct", "wasteful"]

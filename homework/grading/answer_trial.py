@@ -1,4 +1,4 @@
-"""An answer in a copy of the tree: by itself at first, then in the place of our functions."""
+"""This module runs a submission in a copy of the project: first alone, then in place of the reference."""
 
 import os
 import re
@@ -29,11 +29,11 @@ from proof.power.trial import RESULTS, judged
 
 SECRET = "play more seeds, which only who knows it can know: the same for a whole class"
 PARTS = ("app", "lab", "proof", "homework", "docs/examples")
-_SIMULATED_S = 15.0  # of two cores, about
+_SIMULATED_S = 15.0  # of CPU time on two cores, roughly
 _SIMULATION_LIMIT_S = 600.0  # elapsed time, on a busy machine
-_DEMO_S = 180.0  # ten on a quiet machine
+_DEMO_S = 180.0  # a demo takes about ten seconds on an idle machine
 _END_S = 30.0
-# All that have cases, ours first; also those within an archive, in a handout.
+# Every assignment that has test cases, the built-in ones first. This also works in a handout's archive.
 _CASES = [module.name for module in iter_modules(grading.__path__) if module.name.endswith("_cases")]
 ASSIGNMENTS = tuple(name.removesuffix("_cases") for name in _CASES)
 
@@ -55,68 +55,89 @@ UNRESTRICTED = Sandbox()
 
 
 def row_of(name: str) -> Assignment:
-    """What the assignment's cases say of it."""
+    """Return the ``ASSIGNMENT`` that the test cases of the named assignment define."""
     row: Assignment = import_module(f"homework.grading.{name}_cases").ASSIGNMENT
     return row
 
 
 def file_of(name: str) -> Path:
-    """The assignment, as it is given out."""
+    """Return the path of the assignment's starter file."""
     return parts("").get(name, TOP / "homework" / f"{name}.py")
 
 
 def hand_in(name: str, file: Path, den: Path) -> None:
-    """Make ``den`` a copy of the tree with the answer, which finds there what stands beside it at home."""
+    """Copy the project into the directory ``den``, and add the submission ``file`` as assignment ``name``.
+
+    The submission can still import the modules in its original directory.
+    """
     copy_of_the_tree(den, PARTS)
-    package, beside = den / "homework", str(file.parent)
+    package, original_folder = den / "homework", str(file.parent)
     for assignment in ASSIGNMENTS:
-        (package / f"{assignment}.py").unlink(missing_ok=True)  # of the other ones the author's own count
+        (package / f"{assignment}.py").unlink(missing_ok=True)  # so the student's own files are imported
     shutil.copyfile(file, package / f"{name}.py")
-    with (package / "__init__.py").open("a", encoding="utf-8") as ours:
-        ours.write(f"\nimport sys\n\n__path__.append({beside!r})\nsys.path.append({beside!r})\n")
+    with (package / "__init__.py").open("a", encoding="utf-8") as init_file:
+        init_file.write(
+            f"\nimport sys\n\n__path__.append({original_folder!r})\nsys.path.append({original_folder!r})\n"
+        )
 
 
 def apart(*words: str, den: Path, within_s: float, sandbox: Sandbox = UNRESTRICTED) -> tuple[int | None, str]:
-    """Run a module of ``den``; returns its status, None if it was late, and what it said.
+    """Run a Python module of the copied project in a child process.
 
-    Nothing stays behind that the answer has started.
+    Afterwards the whole process group is killed, so that processes started by the submission do not remain.
+
+    Args:
+        words: The module's name and its arguments.
+        den: The directory of the copy.
+        within_s: The time limit, which the sandbox's deadline may shorten.
+        sandbox: The user and the deadline of the process.
+
+    Returns:
+        The exit status (None on timeout), and the combined stdout and stderr.
     """
     environment = {**os.environ, **REPEATABLE, "PYTHONPATH": str(den), "PYTHONUNBUFFERED": "1"}
     user, group = sandbox.account or (None, None)
     within_s = max(0.0, min(within_s, sandbox.deadline - time.monotonic()))
-    with TemporaryFile() as said:
+    with TemporaryFile() as output:
         with subprocess.Popen(
             [sys.executable, "-m", *words], cwd=den, env=environment,
             user=user, group=group, extra_groups=[] if sandbox.account else None,
-            stdin=subprocess.DEVNULL, stdout=said, stderr=subprocess.STDOUT, start_new_session=True,
+            stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
         ) as process:  # fmt: skip
             try:
                 status = process.returncode if ended(process, within_s) else None
-            finally:  # killed at once, a demo would leave its servers' clients behind
+            finally:  # terminate first: a killed demo would leave its ZooKeeper clients behind
                 process.terminate()
                 ended(process, _END_S)
-                with suppress(ProcessLookupError, PermissionError):  # all of them have gone
+                with suppress(ProcessLookupError, PermissionError):  # all have exited already
                     os.killpg(process.pid, signal.SIGKILL) if IS_POSIX else process.kill()
-        said.seek(0)
-        return status, said.read().decode(errors="replace")
+        output.seek(0)
+        return status, output.read().decode(errors="replace")
 
 
 def put_in_place(name: str, den: Path) -> None:
-    """From now on the answer decides in ``den``, and what it prints there goes nowhere."""
+    """Make the copy in ``den`` use the submission instead of the reference, and silence its ``print``.
+
+    Raises:
+        BadSettingError: The reference file does not define a function that the assignment replaces.
+    """
     assignment = row_of(name)
-    with (den / "homework" / f"{name}.py").open("a", encoding="utf-8") as answer:
-        answer.write("\n\ndef print(*_, **__): pass\n")
+    with (den / "homework" / f"{name}.py").open("a", encoding="utf-8") as submission:
+        submission.write("\n\ndef print(*_, **__): pass\n")
     module = f"homework.grading.{name}_in_place"
-    place = inside(den, file_of(name).parent, assignment.ours)
-    defined = re.findall(r"^(?:def|class) (\w+)", place.read_text(encoding="utf-8"), re.M)
+    reference = inside(den, file_of(name).parent, assignment.ours)
+    defined = re.findall(r"^(?:def|class) (\w+)", reference.read_text(encoding="utf-8"), re.M)
     if unknown := {*assignment.functions.split(", ")} - {*defined}:
-        raise BadSettingError(f"{place.name} defines no {min(unknown)}: so this answer would count nowhere")
-    with place.open("a", encoding="utf-8") as ours:
-        ours.write(
+        raise BadSettingError(
+            f"{reference.name} defines no {min(unknown)}: so this answer would count nowhere"
+        )
+    with reference.open("a", encoding="utf-8") as reference_file:
+        reference_file.write(
             f"\nfrom {module if find_spec(module) else f'homework.{name}'} import {assignment.functions}\n"
         )
     if name == "register":
-        # Nobody else can write half a value in its format: so the demo's client writes all of it.
+        # Only the submission knows its storage format, so the demo cannot fake a partial write. Its client
+        # makes a complete write instead.
         with (den / "app" / "demo" / "replica_set.py").open("a", encoding="utf-8") as demo:
             demo.write(
                 "\nReplicaSet.half_a_write = lambda self, value, _: self.client('client-1').write(value)\n"
@@ -161,13 +182,13 @@ def run_simulation(
     )
 
 
-def _copied(picture: Path, into: Path) -> Path:
-    """Where it is now: elsewhere, if whoever has it graded may not write there."""
+def _copied(timeline: Path, into: Path) -> Path:
+    """Copy a timeline to ``into``, or to a temporary directory if that fails. Return the new path."""
     try:
-        shutil.copyfile(picture, into)
+        shutil.copyfile(timeline, into)
     except OSError:
         into = Path(mkdtemp(prefix="homework-")) / into.name
-        shutil.copyfile(picture, into)
+        shutil.copyfile(timeline, into)
     return into
 
 
@@ -182,12 +203,12 @@ def demo_outcome(status: int, output: str) -> Run:
     """Interpret the exit status and the output of a demo."""
     lines = output.strip().splitlines() or ["the demo printed nothing"]
     last = next((line for line in reversed(lines) if line.startswith("VERDICT")), lines[-1])
-    if VERDICTS.get(status) == "in doubt":  # where it broke off
+    if VERDICTS.get(status) == "in doubt":  # name the act in which the demo stopped
         last = ": ".join([*[line for line in lines if line.startswith("Act ")][-1:], last])
     return Run() if status == 0 else Run(last, is_violation=last.startswith("VERDICT violated"))
 
 
 def in_round_trips(file: Path, den: Path) -> str:
-    """What the answer to ``register`` costs, beside ours."""
-    _, said = apart("homework.grading.register_cases", str(file), den=den, within_s=_DEMO_S)
-    return said.strip() or "its round trips could not be counted"
+    """Describe the round trips that a submission to ``register`` needs, compared with the reference."""
+    _, output = apart("homework.grading.register_cases", str(file), den=den, within_s=_DEMO_S)
+    return output.strip() or "its round trips could not be counted"

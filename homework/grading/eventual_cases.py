@@ -1,4 +1,4 @@
-"""The assignment ``eventual``: cases of a pencil's size, and what is said of an answer that fails one."""
+"""This module holds the test cases of the assignment ``eventual``, and the feedback for each mistake."""
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -8,15 +8,15 @@ from typing import Any
 from app.consistency.eventual import Copy
 from homework.grading import Assignment, Mistake, Severity
 
-_MOST_CALLS = 60  # calls of the znode in one publication; a right answer needs ten or so
+_MOST_CALLS = 60  # znode calls in one publish; a correct submission needs about ten
 
 
 class Endless(Exception):
-    """The answer goes on for ever."""
+    """Raised when a submission keeps calling the znode without ever finishing."""
 
 
-def _newer(answer: ModuleType) -> Iterator[str]:
-    newer = answer.newer
+def _newer(submission: ModuleType) -> Iterator[str]:
+    newer = submission.newer
     old, new, large = (Copy(zxid, {"chunk_size": size}) for zxid, size in ((5, 9), (8, 3), (12, 10)))
     forward, back, first = newer(old, new), newer(new, old), newer(Copy(), old)
 
@@ -66,19 +66,31 @@ def _newer(answer: ModuleType) -> Iterator[str]:
 
 
 class Znode:
-    """Others write to it, too: one of ``others`` with each call, after a read and before a write."""
+    """A fake configuration znode with concurrent writers.
+
+    Args:
+        value: The initial configuration.
+        others: The changes of other writers. One is applied in each call: after a read, or before a write.
+            An empty change means that nobody writes during that call.
+
+    Attributes:
+        written: Whether a write of the submission has succeeded.
+        named: The version that the submission passed to its last write.
+    """
 
     def __init__(self, value: dict[str, Any], others: Sequence[dict[str, Any]] = ()) -> None:
         self.value, self.version = value, 4
         self.others, self._calls, self.written = list(others), 0, False
-        self.named: int | None = None  # the version, by the last write
+        self.named: int | None = None
 
     def read(self) -> tuple[dict[str, Any], int]:
+        """Return a copy of the configuration, and its version."""
         found = dict(self.value), self.version
         self._called()
         return found
 
     def write(self, configuration: dict[str, Any], version: int | None) -> bool:
+        """Store the configuration if ``version`` is current or None. Return whether it was stored."""
         self._called()
         self.named = version
         if version not in (None, self.version):
@@ -95,10 +107,10 @@ class Znode:
             self.value, self.version = {**self.value, **change}, self.version + 1
 
 
-def _publish(answer: ModuleType) -> Iterator[str]:
+def _publish(submission: ModuleType) -> Iterator[str]:
     before, change = {"chunk_size": 1, "reducers": 2}, {"chunk_size": 9, "mappers": 4}
     quiet, wanted = Znode(before), {**before, **change}
-    said = answer.publish(quiet, dict(change))
+    returned = submission.publish(quiet, dict(change))
     call = f"publish(znode, {change}) on a znode with {before}"
     mistake = partial(Mistake, call=call, expected=f"the znode has {wanted}", got=f"it has {quiet.value}")
     if not quiet.written:
@@ -111,45 +123,45 @@ def _publish(answer: ModuleType) -> Iterator[str]:
         )
     elif quiet.value != wanted:
         yield mistake(f"{change} was published; the znode should have {wanted}, and has {quiet.value}")
-    elif said != wanted:
+    elif returned != wanted:
         yield Mistake(
-            f"publish wrote {wanted}, and returned {said!r}",
+            f"publish wrote {wanted}, and returned {returned!r}",
             "nearly correct",
             call=call,
             expected=repr(wanted),
-            got=repr(said),
+            got=repr(returned),
         )
     if quiet.value == wanted:
-        yield from _races(answer.publish)
+        yield from _races(submission.publish)
 
 
 def _races(publish: Callable[[Znode, dict[str, Any]], Any]) -> Iterator[str]:
-    story = "ada reads; bob publishes reducers=5; then ada writes chunk_size=9"
+    scenario = "ada reads; bob publishes reducers=5; then ada writes chunk_size=9"
     znode = Znode({"chunk_size": 1, "reducers": 2}, [{}, {"reducers": 5}])
-    said = publish(znode, {"chunk_size": 9})
+    returned = publish(znode, {"chunk_size": 9})
     expected = "the znode has {'chunk_size': 9, 'reducers': 5}"
-    mistake = partial(Mistake, call=story, expected=expected, got=f"it has {znode.value}")
+    mistake = partial(Mistake, call=scenario, expected=expected, got=f"it has {znode.value}")
     if not znode.written:
         yield mistake(
-            f"{story}: refused, since bob was first. Ada's publish returned all the same, and 9 is nowhere"
+            f"{scenario}: refused, since bob was first. Ada's publish returned all the same, and 9 is nowhere"
         )
     elif znode.value["reducers"] == 2 and znode.named is None:
         yield mistake(
-            f"{story}: with version None, so bob's 5 is overwritten, and nobody notices (promise 3)"
+            f"{scenario}: with version None, so bob's 5 is overwritten, and nobody notices (promise 3)"
         )
     elif znode.value["reducers"] == 2:
         yield mistake(
-            f"{story}: refused; her next try wrote what she had read before bob: his 5 is lost (promise 3)"
+            f"{scenario}: refused; her next try wrote what she had read before bob: his 5 is lost (promise 3)"
         )
     elif znode.value != {"chunk_size": 9, "reducers": 5}:
-        yield mistake(f"{story}: in the end the znode has {znode.value}")
-    elif said != znode.value:
+        yield mistake(f"{scenario}: in the end the znode has {znode.value}")
+    elif returned != znode.value:
         yield Mistake(
-            f"{story}: refused; her next try wrote {znode.value}, and publish returned {said!r}",
+            f"{scenario}: refused; her next try wrote {znode.value}, and publish returned {returned!r}",
             "nearly correct",
-            call=story,
+            call=scenario,
             expected=repr(znode.value),
-            got=repr(said),
+            got=repr(returned),
         )
     else:
         keys = [f"key_{number}" for number in range(7)]

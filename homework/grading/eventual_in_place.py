@@ -1,4 +1,7 @@
-"""The answer in the place of ours: a copy of app/consistency/eventual.py ends with importing this."""
+"""This module adapts a submission to ``eventual`` to the interface of the reference solution.
+
+The grader appends an import of this module to its copy of app/consistency/eventual.py.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -14,13 +17,16 @@ from homework import eventual as answer
 
 
 def newer(held: Any, offered: Any) -> Any:
-    """The answer's choice. Ours offers a zxid without its value, at which an answer may look."""
-    whole: Any = ours.Copy(offered.mzxid, ours.INITIAL)
-    return held if answer.newer(held, whole) == held else offered
+    """Return the copy that the submission chooses.
+
+    The project's code offers a zxid without a value. A submission may inspect the value, so one is filled in.
+    """
+    with_value: Any = ours.Copy(offered.mzxid, ours.INITIAL)
+    return held if answer.newer(held, with_value) == held else offered
 
 
 class _Znode:
-    """The real one, as the assignment describes it."""
+    """The real configuration znode, with the interface that the assignment describes."""
 
     def __init__(self, client: KazooClient, deadline: zk.Deadline) -> None:
         self._client, self._deadline = client, deadline
@@ -41,7 +47,11 @@ class _Znode:
 
 
 def publish(client: KazooClient, change: Mapping[str, Any], *, timeout_s: float = 5.0) -> ours.Copy:
-    """The answer's ``publish``, in doubt without a reply: how soon it may give up is no part of it."""
+    """Publish a change through the submission.
+
+    Raises:
+        InDoubt: ZooKeeper did not respond. The assignment does not cover when to give up.
+    """
     znode = _Znode(client, zk.Deadline(timeout_s))
     try:
         written = answer.publish(znode, dict(change))

@@ -1,4 +1,7 @@
-"""An answer graded in this process, where there is no other, as in a browser's tab: the tree is its own."""
+"""This module grades a submission without child processes, as the in-browser version must.
+
+It modifies the project's files in place, so the process must have its own copy of them.
+"""
 
 import sys
 from collections.abc import Iterator
@@ -20,7 +23,17 @@ from proof.mutants import TOP
 
 
 def grade(name: str, answer: str, steps: int, timeline: str) -> int:
-    """Its points and sentences are those of ``python -m homework NAME FILE``."""
+    """Grade a submission, and print the same points and feedback as ``python -m homework NAME FILE``.
+
+    Args:
+        name: The name of the assignment.
+        answer: The source code of the submission.
+        steps: How many of the three steps to run.
+        timeline: The path for the timeline of a violation.
+
+    Returns:
+        The exit status: 0 for full marks, otherwise 1.
+    """
     file = TOP / "homework" / f"{name}.py"
     file.write_text(answer, encoding="utf-8")
     results = results_after_each_step(name, _InThisProcess(name, file, Path(timeline)), steps, _quietly)
@@ -29,7 +42,7 @@ def grade(name: str, answer: str, steps: int, timeline: str) -> int:
 
 @contextmanager
 def _quietly(step: StepName) -> Iterator[None]:
-    """What the answer prints goes nowhere."""
+    """Print the step's label, and discard the submission's output while the step runs."""
     print(f"{LABELS[step]} ... ", end="", flush=True)
     with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
         yield
@@ -62,25 +75,31 @@ def _round_trips(file: Path) -> str:
 
 
 def _forget() -> None:
-    """What is imported from now on has the answer in the place of ours."""
-    for module, one in list(sys.modules.items()):
-        is_a_weeks = str(EXAMPLES) in (getattr(one, "__file__", None) or "")
-        if is_a_weeks or module.startswith(("app", "demo_", "homework", "proof", "lab.simulated")):
-            del sys.modules[module]
+    """Unload the project's modules, so that later imports use the submission instead of the reference."""
+    for name, module in list(sys.modules.items()):
+        is_course_module = str(EXAMPLES) in (getattr(module, "__file__", None) or "")
+        if is_course_module or name.startswith(("app", "demo_", "homework", "proof", "lab.simulated")):
+            del sys.modules[name]
 
 
 def _on_simulated_servers(name: str, timeline: Path) -> Run:
-    given = row_of(name)
+    assignment = row_of(name)
     search = import_module("proof.simulation.in_process").search
-    said = search(given.world, range(given.first, given.first + given.seeds), timeline, len, shrink=True)
-    return Run() if said.outcome == "held" else Run(str(said.sentence), said.outcome == "violated")
+    verdict = search(
+        assignment.world,
+        range(assignment.first, assignment.first + assignment.seeds),
+        timeline,
+        len,
+        shrink=True,
+    )
+    return Run() if verdict.outcome == "held" else Run(str(verdict.sentence), verdict.outcome == "violated")
 
 
 def _in_the_demo(name: str) -> Run:
     import_module("lab.simulated.__main__").begin(1)
     script = DEMOS.get(name) or scripts()[name]
-    said = StringIO()
-    with redirect_stdout(said):
+    output = StringIO()
+    with redirect_stdout(output):
         options = ["--protocol", "full", "--simulated", "--seed", "1"]
         status = import_module("app.demo.demo_run").main_of(run_path(str(TOP / script))["DEMO"], options)
-    return demo_outcome(status, said.getvalue())
+    return demo_outcome(status, output.getvalue())

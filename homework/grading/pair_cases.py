@@ -1,4 +1,4 @@
-"""The assignment ``pair``: cases of a pencil's size, and what is said of an answer that fails one."""
+"""This module holds the test cases of the assignment ``pair``, and the feedback for each mistake."""
 
 from collections.abc import Iterator
 from functools import partial
@@ -14,7 +14,7 @@ ORDER, OTHER = Digest.of(b"order"), Digest.of(b"other")  # equally long
 VALID = Ack.by("bob", BEFORE, ORDER)
 
 
-def _ack(answer: ModuleType) -> Iterator[str]:
+def _ack(submission: ModuleType) -> Iterator[str]:
     wrong = {
         "the ACK is for another payload of the same length: nobody has this one": ("sha256", OTHER.sha256),
         "the ACK is carol's, and bob is the backup: his disk has nothing": ("author", "carol"),
@@ -23,11 +23,13 @@ def _ack(answer: ModuleType) -> Iterator[str]:
         "the ACK is of epoch 4, in which bob is no backup, and was asked for 3": ("epoch", 4),
     }
     acks = {why: VALID.model_copy(update=dict([part])) for why, part in wrong.items()}
-    accepted = [why for why, ack in acks.items() if answer.is_valid_ack(ack, BEFORE, ORDER)]
+    accepted = [why for why, ack in acks.items() if submission.is_valid_ack(ack, BEFORE, ORDER)]
     tested = acks[accepted[0]] if accepted else VALID
     call = f"is_valid_ack({tested!r}, {BEFORE!r}, {ORDER!r})"
     mistake = partial(Mistake, call=call, expected=repr(not accepted), got=repr(bool(accepted)))
-    accepts_valid = answer.is_valid_ack(VALID, BEFORE, Digest.of(b"order"))  # equal, and not the same object
+    accepts_valid = submission.is_valid_ack(
+        VALID, BEFORE, Digest.of(b"order")
+    )  # equal, and not the same object
     if len(accepted) == len(wrong):
         yield mistake("any ACK will do, it seems: one of another payload, another backup, another epoch")
     elif accepted:
@@ -40,7 +42,7 @@ def _ack(answer: ModuleType) -> Iterator[str]:
         )
 
 
-def _takeover(answer: ModuleType) -> Iterator[str]:
+def _takeover(submission: ModuleType) -> Iterator[str]:
     for ack, wanted, why in (
         (None, "aborted", "there is no ACK, so the payload is on one disk at most"),
         (Ack.by("carol", LONG_AGO, ORDER), "aborted", "the ACK is of two epochs ago: it isn't valid"),
@@ -48,19 +50,21 @@ def _takeover(answer: ModuleType) -> Iterator[str]:
         (Ack.by("dave", NOW, ORDER), "committed", "there is a valid ACK of the new epoch"),
         (VALID, "committed", "there is a valid ACK of the epoch in which the user asked, the last one"),
     ):
-        said = answer.takeover_decision(ack, (BEFORE, NOW), ORDER)
+        returned = submission.takeover_decision(ack, (BEFORE, NOW), ORDER)
         call = f"takeover_decision({ack!r}, {(BEFORE, NOW)!r}, {ORDER!r})"
-        mistake = partial(Mistake, call=call, expected=repr(wanted), got=repr(said))
-        if said not in ("committed", "aborted"):
-            yield mistake(f"takeover_decision returned {said!r}, which is neither 'committed' nor 'aborted'")
-        elif said != wanted:
+        mistake = partial(Mistake, call=call, expected=repr(wanted), got=repr(returned))
+        if returned not in ("committed", "aborted"):
             yield mistake(
-                f"{why}; and the decision is {said!r}",
+                f"takeover_decision returned {returned!r}, which is neither 'committed' nor 'aborted'"
+            )
+        elif returned != wanted:
+            yield mistake(
+                f"{why}; and the decision is {returned!r}",
                 "failed" if ack is None or ack.epoch == NOW.number else "nearly correct",
             )
 
 
-def _backup(answer: ModuleType) -> Iterator[str]:
+def _backup(submission: ModuleType) -> Iterator[str]:
     for decision, payload, wanted, why in (
         ("aborted", b"order", "drop", "it was aborted, and would turn up later"),
         ("aborted", None, "drop", "it was aborted, and the backup may have copied it before"),
@@ -69,15 +73,19 @@ def _backup(answer: ModuleType) -> Iterator[str]:
         ("committed", b"order", "copy", "a new backup needs a copy, and nobody waits for an ACK"),
         ("committed", None, "leave", "the backup's own copy may be the last"),
     ):
-        if (said := answer.backup_step(decision, payload)) != wanted:
-            if payload is None and said in ("acknowledge", "copy"):
+        if (returned := submission.backup_step(decision, payload)) != wanted:
+            if payload is None and returned in ("acknowledge", "copy"):
                 why = "there is no payload to copy"
             severity: Severity = "nearly correct" if payload is None else "failed"
-            if (wanted, said) == ("copy", "acknowledge"):
+            if (wanted, returned) == ("copy", "acknowledge"):
                 severity = "wasteful"
             call = f"backup_step({decision!r}, {payload!r})"
             yield Mistake(
-                f"{call} returned {said!r}: {why}", severity, call=call, expected=repr(wanted), got=repr(said)
+                f"{call} returned {returned!r}: {why}",
+                severity,
+                call=call,
+                expected=repr(wanted),
+                got=repr(returned),
             )
 
 

@@ -1,4 +1,7 @@
-"""The answer in the place of ours: a copy of app/consistency/primary_backup.py ends with importing this."""
+"""This module adapts a submission to ``pair`` to the interface of the reference solution.
+
+The grader appends an import of this module to its copy of app/consistency/primary_backup.py.
+"""
 
 from app.consistency.engine.transactions import Digest, Outcome
 from app.consistency.primary_backup import BackupStep
@@ -9,7 +12,11 @@ takeover_decision = answer.takeover_decision
 
 
 def backup_step(outcome: Outcome | None, payload: bytes | None, blanked: bool) -> BackupStep:
-    """The answer's step. What it isn't asked stays ours: a payload that was emptied, or replaced."""
+    """Return the step that the submission chooses.
+
+    The assignment does not cover an emptied or replaced payload, so those cases are decided as in the
+    reference.
+    """
     if outcome is None and blanked:
         return "leave"
     step = answer.backup_step(outcome.decision if outcome else None, payload)

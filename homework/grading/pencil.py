@@ -1,6 +1,7 @@
-"""The first step: ``python -m homework.grading.pencil NAME FILE SECONDS`` prints JSON for each function.
+"""This module runs the test cases of an assignment, which are the first grading step.
 
-It is ended when it has taken so many seconds of processor time. What the answer prints goes nowhere.
+``python -m homework.grading.pencil NAME FILE SECONDS`` prints one line of JSON for each function. The
+process is killed after SECONDS of CPU time. The submission's own output is discarded.
 """
 
 import importlib
@@ -21,14 +22,14 @@ from homework.grading.failing_call import CallRecorder
 from homework.grading.reference import reference_calls
 from homework.grading.result import FunctionResult, FunctionStatus
 
-LOOP_S = 10.0  # of processor time, so that a busy machine doesn't count; a right answer takes one
-_MOST_SAID = 2000  # an answer may return, or raise, any number of letters
+LOOP_S = 10.0  # CPU time, so that a busy machine does not matter; a correct submission needs about 1 s
+_MOST_SAID = 2000  # the length limit of a message, because a submission can produce text of any length
 
 Cases = Callable[[ModuleType], Iterator[str]]
 
 
 def functions_of(name: str) -> Sequence[Cases]:
-    """The cases of each function that the assignment asks for; they tell what is wrong with it."""
+    """Return the test cases of each function in the assignment. Each yields the mistakes that it finds."""
     functions: Sequence[Cases] = importlib.import_module(f"homework.grading.{name}_cases").FUNCTIONS
     return functions
 
@@ -109,19 +110,22 @@ def _is_missing(file: Path, error: Exception) -> bool:
 
 
 def loaded(file: Path) -> ModuleType:
-    """Anew, and so is what it imports from beside it: two clients share no memory."""
-    for name, one in list(sys.modules.items()):
-        folder, stem = os.path.split(getattr(one, "__file__", None) or "")
+    """Load a submission as a fresh module, together with the modules that it imports from its directory.
+
+    Two clients that are loaded separately therefore share no state.
+    """
+    for name, imported in list(sys.modules.items()):
+        folder, stem = os.path.split(getattr(imported, "__file__", None) or "")
         if folder == str(file.parent) and not stem.startswith("__"):
             del sys.modules[name]
     module = sys.modules["answer"] = ModuleType("answer")  # where a dataclass looks for its annotations
     module.__file__, module.__package__ = str(file), "homework"
-    SourceFileLoader("answer", str(file)).exec_module(module)  # whatever the file's name ends in
+    SourceFileLoader("answer", str(file)).exec_module(module)  # works with any file extension
     return module
 
 
 def _raised(file: Path, error: Exception) -> str:
-    """Where, in the author's own lines."""
+    """Describe an exception for the student, with the line of the submission that raised it."""
     own = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename) == file]
     where = f"{own[-1].name}, line {own[-1].lineno}".replace("<module>", file.name) if own else file.name
     if isinstance(error, AttributeError) and _is_missing(file, error):
@@ -134,28 +138,38 @@ def _raised(file: Path, error: Exception) -> str:
 
 
 def by_itself(seconds: float) -> TextIO:
-    """From now on this process has limits, and is heard only through what is returned."""
-    if IS_POSIX:  # elsewhere who waits for us has a limit, too
+    """Limit this process's resources, and discard its stdout and stderr from now on.
+
+    The limits on CPU time, memory and file size apply only on POSIX systems.
+
+    Args:
+        seconds: The CPU time after which the process is killed.
+
+    Returns:
+        A stream to the original stdout, for the results.
+    """
+    if IS_POSIX:  # on other systems the parent's timeout still applies
         import resource
 
         signal.setitimer(signal.ITIMER_PROF, seconds)  # SIGPROF
         for limit, most in ((resource.RLIMIT_AS, 4 << 30), (resource.RLIMIT_FSIZE, 1 << 26)):
             with suppress(ValueError):  # a Mac may refuse, or there is a lower one already
                 resource.setrlimit(limit, (most, most))
-    sys.dont_write_bytecode = True  # nothing is left beside the answer
-    ours = os.fdopen(os.dup(1), "w", encoding="utf-8", errors="replace")
-    for way in (1, 2):  # an answer may print
-        os.dup2(os.open(os.devnull, os.O_WRONLY), way)
-    return ours
+    sys.dont_write_bytecode = True  # leave no __pycache__ next to the submission
+    results = os.fdopen(os.dup(1), "w", encoding="utf-8", errors="replace")
+    for descriptor in (1, 2):  # the submission may print
+        os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
+    return results
 
 
 def main(argv: Sequence[str]) -> None:
+    """Run the test cases for the arguments NAME, FILE and SECONDS, print the results, and exit."""
     name, file, seconds = argv
     functions_of(name)  # an error in the cases themselves must still reach stderr
-    ours = by_itself(float(seconds))
-    for row in check_functions(name, Path(file).resolve()):  # at once, since the next one may never end
-        print(row.model_dump_json(), file=ours, flush=True)
-    os._exit(0)  # a thread of the answer's may never end, either
+    results = by_itself(float(seconds))
+    for row in check_functions(name, Path(file).resolve()):  # flush each row: the next may never finish
+        print(row.model_dump_json(), file=results, flush=True)
+    os._exit(0)  # do not wait for threads that the submission has started
 
 
 if __name__ == "__main__":

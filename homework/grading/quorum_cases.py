@@ -1,4 +1,4 @@
-"""The assignment ``quorum``: cases of a pencil's size, and what is said of an answer that fails one."""
+"""This module holds the test cases of the assignment ``quorum``, and the feedback for each mistake."""
 
 import random
 from collections.abc import Iterator, Sequence
@@ -53,10 +53,10 @@ def _greatest(answers: Sequence[Versioned]) -> Versioned:
     return max(answers, key=lambda value: value.version)
 
 
-def _newest(answer: ModuleType) -> Iterator[str]:
+def _newest(submission: ModuleType) -> Iterator[str]:
     one_is_new = [NEW, OLD, OLD], [OLD, NEW, OLD], [OLD, OLD, NEW]
     for answers in ([OLD, NEW, NEW], [OLD], *one_is_new, [OLD, ADAS, NEW]):
-        chosen, expected = answer.newest(list(answers)), _greatest(answers)
+        chosen, expected = submission.newest(list(answers)), _greatest(answers)
         mistake = partial(Mistake, call=f"newest({_values(answers)})", expected=_value(expected))
         if chosen not in answers:
             why = "an answer is a value with its version, and that is none"
@@ -66,7 +66,7 @@ def _newest(answer: ModuleType) -> Iterator[str]:
             why = ": only versions count" if answers.count(chosen) > 1 else ", which was overwritten"
             message = f"the answers are {held}; the read returned {chosen.value.decode()}{why}"
             yield mistake(message, got=_value(chosen))
-    if (first := answer.newest([ADAS, BOBS])) != (second := answer.newest([BOBS, ADAS])):
+    if (first := submission.newest([ADAS, BOBS])) != (second := submission.newest([BOBS, ADAS])):
         yield Mistake(
             "two values have counter 4, and the choice depends on their order: two readers would disagree",
             "nearly correct",
@@ -75,7 +75,7 @@ def _newest(answer: ModuleType) -> Iterator[str]:
             got=f"{first!r}, then {second!r}",
         )
     for answers in _generated_answers():
-        if (chosen := answer.newest(list(answers))) != _greatest(answers):
+        if (chosen := submission.newest(list(answers))) != _greatest(answers):
             yield Mistake(
                 "newest did not return the answer with the greatest version",
                 "nearly correct",
@@ -86,9 +86,9 @@ def _newest(answer: ModuleType) -> Iterator[str]:
             return
 
 
-def _next_version(answer: ModuleType) -> Iterator[str]:
+def _next_version(submission: ModuleType) -> Iterator[str]:
     answers = [OLD, ADAS, NEW]
-    mine, other = answer.next_version(answers, "x"), answer.next_version(answers, "y")
+    mine, other = submission.next_version(answers, "x"), submission.next_version(answers, "y")
     call = f"next_version({_values(answers)}, 'x')"
     mistake = partial(Mistake, call=call, expected="a Version with a counter above 4", got=repr(mine))
     if not isinstance(mine, Version):
@@ -110,7 +110,7 @@ def _next_version(answer: ModuleType) -> Iterator[str]:
         yield mistake(
             f"a replica holds counter 4, the new write {mine.counter}: it is older than what it replaces"
         )
-    elif (mine := answer.next_version([LATE], "x")) < LATE.version:
+    elif (mine := submission.next_version([LATE], "x")) < LATE.version:
         yield Mistake(
             f"a replica holds {LATE.version}, and the new write has {mine}: a clock may be slow",
             call=f"next_version({_values([LATE])}, 'x')",
@@ -119,7 +119,7 @@ def _next_version(answer: ModuleType) -> Iterator[str]:
         )
     for answers in _generated_answers():
         greatest = _greatest(answers).version
-        mine, other = (answer.next_version(list(answers), write_id) for write_id in ("0a0", "0a1"))
+        mine, other = (submission.next_version(list(answers), write_id) for write_id in ("0a0", "0a1"))
         mistake = partial(Mistake, severity="nearly correct", call=f"next_version({_values(answers)}, '0a0')")
         if not isinstance(mine, Version) or mine <= greatest:
             message = "the new version is not greater than every version in the answers"
@@ -129,13 +129,13 @@ def _next_version(answer: ModuleType) -> Iterator[str]:
             yield mistake(message, expected="a different version for each id", got=f"{mine!r} for both")
 
 
-def _adopts(answer: ModuleType) -> Iterator[str]:
+def _adopts(submission: ModuleType) -> Iterator[str]:
     def mistake(message: str, held: Versioned, offered: Versioned, severity: Severity = "failed") -> Mistake:
         call = f"adopts({_version(held.version)}, {_version(offered.version)})"
-        expected, got = offered.version > held.version, answer.adopts(held.version, offered.version)
+        expected, got = offered.version > held.version, submission.adopts(held.version, offered.version)
         return Mistake(message, severity, call=call, expected=repr(expected), got=repr(got))
 
-    forward, back = answer.adopts(OLD.version, ADAS.version), answer.adopts(ADAS.version, OLD.version)
+    forward, back = submission.adopts(OLD.version, ADAS.version), submission.adopts(ADAS.version, OLD.version)
     if forward and back:
         message = (
             "a late message offered counter 2 to a replica with 4. It took it: a completed write is undone"
@@ -147,7 +147,9 @@ def _adopts(answer: ModuleType) -> Iterator[str]:
         )
     elif not forward:
         yield mistake("a replica with counter 2 was offered 4, and kept 2: nothing is ever stored", OLD, ADAS)
-    elif (last := answer.adopts(ADAS.version, BOBS.version)) == answer.adopts(BOBS.version, ADAS.version):
+    elif (last := submission.adopts(ADAS.version, BOBS.version)) == submission.adopts(
+        BOBS.version, ADAS.version
+    ):
         kept, held, offered = ("last", BOBS, ADAS) if last else ("first", ADAS, BOBS)
         message = f"of two values with counter 4, each replica keeps what reached it {kept}: they never agree"
         yield mistake(message, held, offered, "nearly correct")
@@ -159,7 +161,7 @@ def _adopts(answer: ModuleType) -> Iterator[str]:
     for answers in _generated_answers():
         held, offered = answers[0], answers[-1]
         is_newer = offered.version > held.version
-        if held != offered and bool(answer.adopts(held.version, offered.version)) != is_newer:
+        if held != offered and bool(submission.adopts(held.version, offered.version)) != is_newer:
             message = "a replica must adopt a greater version, and must not adopt a smaller one"
             yield mistake(message, held, offered, "nearly correct")
 
@@ -180,15 +182,15 @@ _WRITE_BACK: Sequence[tuple[list[Versioned], int, bool, Severity, str]] = (
 )
 
 
-def _needs_write_back(answer: ModuleType) -> Iterator[str]:
+def _needs_write_back(submission: ModuleType) -> Iterator[str]:
     for answers, w, expected, severity, message in _WRITE_BACK:
-        if bool(got := answer.needs_write_back(list(answers), w)) != expected:
+        if bool(got := submission.needs_write_back(list(answers), w)) != expected:
             call = f"needs_write_back({_values(answers)}, {w})"
             yield Mistake(message, severity, call=call, expected=repr(expected), got=repr(got))
     for answers in _generated_answers():
         holders = answers.count(_greatest(answers))
         for w in (holders + 1, holders + 2):
-            if not (got := answer.needs_write_back(list(answers), w)):
+            if not (got := submission.needs_write_back(list(answers), w)):
                 yield Mistake(
                     f"the read skips the write-back, but w is {w} and the newest version is in only "
                     f"{holders} of the answers",

@@ -1,4 +1,7 @@
-"""The answer in the place of ours: a copy of app/consistency/quorum.py ends with importing this."""
+"""This module adapts a submission to ``quorum`` to the interface of the reference solution.
+
+The grader appends an import of this module to its copy of app/consistency/quorum.py.
+"""
 
 from collections.abc import Iterable, Mapping
 
@@ -10,12 +13,15 @@ adopts = answer.adopts
 
 
 def newest(answers: Iterable[Versioned]) -> Versioned:
+    """Call the submission's ``newest`` with the replies as a list."""
     return answer.newest(list(answers))
 
 
 def next_version(answers: Iterable[Versioned], write_id: str) -> Version:
+    """Call the submission's ``next_version`` with the replies as a list."""
     return answer.next_version(list(answers), write_id)
 
 
 def needs_write_back(answers: Mapping[int, Versioned], quorum: Quorum) -> bool:
+    """Call the submission's ``needs_write_back`` with the replies as a list, and with W."""
     return answer.needs_write_back(list(answers.values()), quorum.w)

@@ -1,4 +1,4 @@
-"""The assignment ``register``: cases of a pencil's size, what is said of an answer, and its cost."""
+"""This module holds the test cases of the assignment ``register``, and counts a submission's round trips."""
 
 import sys
 import time
@@ -15,8 +15,8 @@ from app.errors import InDoubt, Refused
 from homework.grading import Assignment, Mistake
 from homework.grading.pencil import LOOP_S, by_itself, loaded
 
-_MOST_TRIPS = 30  # round trips in one operation, before it has taken too long
-# Of app.consistency.quorum.Register, where all is well: it asks, and a write then stores.
+_MOST_TRIPS = 30  # round trips in one operation before it counts as timed out
+# The round trips of app.consistency.quorum.Register without faults: a query, and for a write also a store.
 OURS = {"write": 2, "read": 1}
 _NO_RESULT = (InDoubt, Refused)
 _EITHER_ERROR = "raises Refused or InDoubt"
@@ -24,23 +24,39 @@ _CLOCKS = [f"{name}{unit}" for name in ("time", "monotonic", "perf_counter") for
 
 
 class Replicas:
-    """Those that are ``up`` answer, in this order; ``trips``: round trips since :meth:`only` was called."""
+    """Fake in-memory replicas, with the interface that the assignment describes.
+
+    An operation that makes too many round trips gets InDoubt, as if it had timed out.
+
+    Attributes:
+        count: The number of replicas.
+        held: The text and the version of each replica, by index.
+        trips: The number of round trips since the last call of :meth:`only`.
+    """
 
     def __init__(self, count: int = 5) -> None:
         self.count, self.held = count, dict.fromkeys(range(1, count + 1), ("", 0))
         self.only(*self.held)
 
     def only(self, *up: int, storing: Collection[int] = range(8), later: tuple[int, ...] = ()) -> None:
-        """From now on these answer, after a read those of ``later``; only those in ``storing`` can be set."""
+        """Choose which replicas are available from now on, and reset ``trips``.
+
+        Args:
+            up: The replicas that respond, in the order of their responses.
+            storing: The replicas that accept writes.
+            later: If given, the replicas that respond after the next read.
+        """
         self._up, self._storing, self._later, self.trips = up, storing, later or up, 0
 
     def read(self, need: int) -> dict[int, tuple[str, int]]:
+        """Return the text and the version of the first ``need`` available replicas."""
         self._trip()
         found = {index: self.held[index] for index in self._up[:need]}
         self._up = self._later
         return found
 
     def write(self, texts: dict[int, tuple[str, int]], need: int) -> set[int]:
+        """Store each text whose replica is available and has the given version. Return those replicas."""
         del need  # all are equally fast
         self._trip()
         done = {
@@ -57,15 +73,15 @@ class Replicas:
             raise InDoubt("it has taken too long")
 
 
-def _register(answer: ModuleType) -> Iterator[str]:
-    """What is wrong with it, the plainest first."""
-    yield from _alone(answer)
-    yield from _some_are_down(answer)
-    for _ in range(16):  # it may be newer by chance
-        yield from _one_after_the_other(answer, nullcontext, "what makes a value newer than another?")
-    yield from _one_after_the_other(answer, _slow_clocks, "bob's clock is slow")
+def _register(submission: ModuleType) -> Iterator[str]:
+    """Yield the submission's mistakes, the most basic ones first."""
+    yield from _alone(submission)
+    yield from _some_are_down(submission)
+    for _ in range(16):  # repeated, because the right value may win by chance
+        yield from _one_after_the_other(submission, nullcontext, "what makes a value newer than another?")
+    yield from _one_after_the_other(submission, _slow_clocks, "bob's clock is slow")
     for edge_case in (_incomplete, _most_are_down, _of_seven, _others_are_up):
-        for mistake in edge_case(answer):
+        for mistake in edge_case(submission):
             mistake.severity = "nearly correct"
             yield mistake
 
@@ -76,15 +92,15 @@ def _mistake(scenario: str, expected: str, outcome: object, message: str) -> Mis
     return Mistake(message, call=scenario, expected=expected, got=got)
 
 
-def _two_clients(answer: ModuleType, count: int = 5) -> tuple[Replicas, Any, Any]:
-    """Each has loaded the answer for itself, as two processes do."""
+def _two_clients(submission: ModuleType, count: int = 5) -> tuple[Replicas, Any, Any]:
+    """Return replicas and two clients. Each client has its own module, as two processes would."""
     replicas = Replicas(count)
-    bobs = loaded(Path(str(answer.__file__)))
-    return replicas, answer.Register(replicas), bobs.Register(replicas)
+    second_module = loaded(Path(str(submission.__file__)))
+    return replicas, submission.Register(replicas), second_module.Register(replicas)
 
 
 def _ended(operation: Any, *given: str) -> Any:
-    """What it returned, or how else it ended: Refused, InDoubt."""
+    """Call an operation, and return its result or the class of its error (Refused or InDoubt)."""
     try:
         return operation(*given)
     except Refused:
@@ -96,8 +112,8 @@ def _ended(operation: Any, *given: str) -> Any:
         raise
 
 
-def _alone(answer: ModuleType) -> Iterator[str]:
-    _, ada, bob = _two_clients(answer)
+def _alone(submission: ModuleType) -> Iterator[str]:
+    _, ada, bob = _two_clients(submission)
     if (found := _ended(ada.read)) is not None:
         message = f"nothing was ever written, and a read returned {found!r} instead of None"
         yield _mistake("all replicas up: read()", "returns None", found, message)
@@ -113,8 +129,8 @@ def _alone(answer: ModuleType) -> Iterator[str]:
         yield _mistake(f"{scenario}, then bob's read()", "returns 'green'", found, message)
 
 
-def _some_are_down(answer: ModuleType) -> Iterator[str]:
-    replicas, ada, bob = _two_clients(answer)
+def _some_are_down(submission: ModuleType) -> Iterator[str]:
+    replicas, ada, bob = _two_clients(submission)
     replicas.only(1, 2, 3)
     scenario = "replicas 1, 2, 3 up: ada's write('green')"
     if (ended := _ended(ada.write, "green")) in _NO_RESULT:
@@ -160,7 +176,7 @@ def _too_few(replicas: Replicas, ada: Any) -> Iterator[str]:
 
 
 class _Calendar(datetime):
-    """It reads the clock past ``time``, and ``today`` doesn't."""
+    """A ``datetime`` whose ``now`` uses ``time.time``. The real ``now`` bypasses it, unlike ``today``."""
 
     @classmethod
     def now(cls, tz: tzinfo | None = None) -> Self:
@@ -171,10 +187,10 @@ class _Calendar(datetime):
 
 @contextmanager
 def _slow_clocks() -> Iterator[None]:
-    """All that an answer can ask for the time, also where it imports that by name."""
+    """Set back the clocks that a submission can read, including those that it imports in the block."""
 
     def slow(clock: Callable[[], float]) -> Callable[[], float]:
-        return lambda: clock() - 10**9  # a second of nanoseconds
+        return lambda: clock() - 10**9  # one second on the nanosecond clocks, decades on the others
 
     clocks: dict[str, Any] = {name: slow(getattr(time, name)) for name in _CLOCKS}
     with mock.patch.multiple("time", **clocks), mock.patch("datetime.datetime", _Calendar):
@@ -182,10 +198,10 @@ def _slow_clocks() -> Iterator[None]:
 
 
 def _one_after_the_other(
-    answer: ModuleType, bobs_clocks: Callable[[], AbstractContextManager[None]], why: str
+    submission: ModuleType, bobs_clocks: Callable[[], AbstractContextManager[None]], why: str
 ) -> Iterator[str]:
     with bobs_clocks():
-        replicas, ada, bob = _two_clients(answer)
+        replicas, ada, bob = _two_clients(submission)
     for value in ("red", "green"):
         replicas.only(1, 2, 3)
         _ended(ada.write, value)
@@ -195,13 +211,13 @@ def _one_after_the_other(
     for up in ((1, 2, 5), (1, 2, 3), (5, 4, 3)):
         replicas.only(*up)
         if (found := _ended(ada.read)) != "blue":
-            story = f"ada wrote 'green' to 1, 2 and 3, then bob 'blue' to 3, 4 and 5; {up} answer"
-            message = f"{story}, and a read returned {found!r}: {why}"
-            yield _mistake(f"{story}: ada's read()", "returns 'blue'", found, message)
+            scenario = f"ada wrote 'green' to 1, 2 and 3, then bob 'blue' to 3, 4 and 5; {up} answer"
+            message = f"{scenario}, and a read returned {found!r}: {why}"
+            yield _mistake(f"{scenario}: ada's read()", "returns 'blue'", found, message)
 
 
-def _incomplete(answer: ModuleType) -> Iterator[Mistake]:
-    replicas, ada, bob = _two_clients(answer)
+def _incomplete(submission: ModuleType) -> Iterator[Mistake]:
+    replicas, ada, bob = _two_clients(submission)
     _ended(ada.write, "green")
     replicas.only(1, 2, 3, storing=(1,))
     scenario = "write('green'); then write('blue'), which only replica 1 stores"
@@ -226,21 +242,21 @@ def _incomplete(answer: ModuleType) -> Iterator[Mistake]:
         )
 
 
-def _most_are_down(answer: ModuleType) -> Iterator[Mistake]:
-    replicas, ada, bob = _two_clients(answer)
+def _most_are_down(submission: ModuleType) -> Iterator[Mistake]:
+    replicas, ada, bob = _two_clients(submission)
     replicas.only(1, 2, 3)
     _ended(ada.write, "green")
     replicas.only(4, 5)
     if (found := _ended(bob.read)) not in _NO_RESULT:
         message = f"1, 2 and 3 have 'green' and are down, and bob read {found!r}: two of five can't know"
         yield _mistake("replicas 1, 2, 3 up: write('green'); 4, 5 up: read()", _EITHER_ERROR, found, message)
-    replicas.only()  # an error here would break off a run under faults, and say less
+    replicas.only()  # report a crash here, where the feedback is clearer than in the simulation
     _ended(bob.read)
     _ended(bob.write, "blue")
 
 
-def _of_seven(answer: ModuleType) -> Iterator[Mistake]:
-    replicas, ada, bob = _two_clients(answer, 7)
+def _of_seven(submission: ModuleType) -> Iterator[Mistake]:
+    replicas, ada, bob = _two_clients(submission, 7)
     replicas.only(1, 2, 3, 4)
     _ended(ada.write, "green")
     replicas.only(7, 6, 5, 4)
@@ -253,21 +269,25 @@ def _of_seven(answer: ModuleType) -> Iterator[Mistake]:
         )
 
 
-def _others_are_up(answer: ModuleType) -> Iterator[Mistake]:
-    replicas, ada, _ = _two_clients(answer)
+def _others_are_up(submission: ModuleType) -> Iterator[Mistake]:
+    replicas, ada, _ = _two_clients(submission)
     replicas.only(1, 2, 3, later=(1, 4, 5))
     if (ended := _ended(ada.write, "green")) in _NO_RESULT:
-        story = "1, 2 and 3 answered ada; before she wrote, 2 and 3 went down, and 4 and 5 came back"
-        message = f"{story}. She raised {ended.__name__}, and three of five are up: ask again (promise 2)"
-        yield _mistake(f"write('green'): {story}", "returns", ended, message)
+        scenario = "1, 2 and 3 answered ada; before she wrote, 2 and 3 went down, and 4 and 5 came back"
+        message = f"{scenario}. She raised {ended.__name__}, and three of five are up: ask again (promise 2)"
+        yield _mistake(f"write('green'): {scenario}", "returns", ended, message)
 
 
-FUNCTIONS = (_register,)  # a whole protocol: its parts are worth nothing alone
+FUNCTIONS = (_register,)  # the protocol is graded as a whole
 ASSIGNMENT = Assignment("app/consistency/quorum.py", "Register", "quorum", "hard", seeds=60, first=13)
 
 
 def cost(register_of: Callable[[Replicas], Any]) -> str:
-    """In round trips, where all is well, beside ours."""
+    """Describe the round trips of a write and a read without faults, compared with the reference.
+
+    Args:
+        register_of: The submission's ``Register`` class.
+    """
     replicas = Replicas()
     register = register_of(replicas)
     register.write("green")

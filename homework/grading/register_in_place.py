@@ -1,4 +1,7 @@
-"""The answer in the place of ours: a copy of app/consistency/quorum.py ends with importing this."""
+"""This module adapts a submission to ``register`` to the interface of the reference solution.
+
+The grader appends an import of this module to its copy of app/consistency/quorum.py.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 from types import SimpleNamespace
@@ -14,30 +17,33 @@ from app.errors import InDoubt
 from app.zookeeper import client as zk
 from homework import register as answer
 
-_BREATH_S = 0.02  # after a round trip with too few answers: who asks again at once hears the same
+_BREATH_S = 0.02  # a pause after too few replies, because an immediate retry would fail too
 _EMPTY = "%"
 
 
 class Register(ours.Register):
-    """The answer's, on our replicas, as the assignment describes them."""
+    """A register that runs the submitted protocol on the project's real replicas."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         self.count = self._quorum.n
         self._deadline = zk.Deadline(self._timeout_s)
-        self._version = UNWRITTEN.version  # of what is being written, for the nemesis
-        seen: Any = SimpleNamespace(count=self.count, read=self.texts, write=self.set_texts)
-        self._answer = answer.Register(seen)
+        self._version = UNWRITTEN.version  # of the write in progress, for the nemesis
+        replicas: Any = SimpleNamespace(count=self.count, read=self.texts, write=self.set_texts)
+        self._answer = answer.Register(replicas)
 
     def create(self) -> bool:
+        """Create the replicas with empty contents."""
         return self._replicas.create(b"", zk.Deadline(self._timeout_s))
 
     def write(self, value: bytes) -> Version:
+        """Write through the submission, and return a version that identifies this write."""
         self._deadline, self._version = zk.Deadline(self._timeout_s), _version(value)
         self._answer.write(quote(value) or _EMPTY)  # the assignment promises no line breaks
         return self._version
 
     def read(self) -> Versioned:
+        """Read through the submission, and return the value with the version that identifies its write."""
         self._deadline, self._version = zk.Deadline(self._timeout_s), UNWRITTEN.version
         found = self._answer.read()
         if found is None:
@@ -46,7 +52,7 @@ class Register(ours.Register):
         return Versioned(_version(value), value)
 
     def texts(self, need: int) -> dict[int, tuple[str, int]]:
-        """What replicas hold, and their znodes' versions."""
+        """Implement the assignment's ``replicas.read``: return each reply's text and znode version."""
         found = {}
         for index, reply in self._round_trip(self._replicas.read, range(1, self.count + 1), need, ZnodeValue):
             found[index] = (reply.data.decode(), reply.znode_version)
@@ -54,7 +60,7 @@ class Register(ours.Register):
         return found
 
     def set_texts(self, texts: dict[int, tuple[str, int]], need: int) -> set[int]:
-        """Those that did."""
+        """Implement the assignment's ``replicas.write``: return the replicas that stored their text."""
 
         def store(index: int, deadline: zk.Deadline) -> Any:
             text, version = texts[index]
@@ -69,7 +75,7 @@ class Register(ours.Register):
     def _round_trip(
         self, ask: Callable[[int, zk.Deadline], Any], of: Iterable[int], need: int, good: type
     ) -> Iterator[tuple[int, Any]]:
-        """The first ``need`` good replies. Raises InDoubt when the operation's time is up."""
+        """Yield the first ``need`` replies of type ``good``. Raises InDoubt if time is already up."""
         deadline = self._deadline
         if deadline.passed:
             raise InDoubt("it has taken too long")
@@ -84,5 +90,8 @@ class Register(ours.Register):
 
 
 def _version(value: bytes) -> Version:
-    """The answer may have none. No two writes have the same value: so it names the write."""
-    return Version(0, f"={value.decode()}")  # also of an empty one, which isn't "unwritten"
+    """Derive a version from a value, because a submission need not have versions.
+
+    No two writes have the same value, so the value identifies the write.
+    """
+    return Version(0, f"={value.decode()}")  # "=" keeps an empty value distinct from "unwritten"

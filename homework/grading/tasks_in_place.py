@@ -1,4 +1,7 @@
-"""The answer in the place of ours: a copy of app/mapreduce/claims.py ends with importing this."""
+"""This module adapts a submission to ``tasks`` to the interface of the reference solution.
+
+The grader appends an import of this module to its copy of app/mapreduce/claims.py.
+"""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -14,11 +17,11 @@ from app.zookeeper import client as zk, paths
 from homework import tasks as answer
 from homework.grading.tasks_cases import Task
 
-_NO_VERSION = -2  # no znode has it: what is stored under it is always refused
+_NO_VERSION = -2  # no znode has this version, so a store with it is always refused
 
 
 class _Transaction:
-    """A real one, as the assignment describes it."""
+    """A real ZooKeeper transaction, with the interface that the assignment describes."""
 
     def __init__(self, client: KazooClient, task: tuple[str, str, int], name: str, record: bytes) -> None:
         self.request = client.transaction()
@@ -42,9 +45,10 @@ class _Transaction:
 
 
 class Claims(ours.Claims):
-    """The answer decides; what is read, written and cleaned up is as in ours."""
+    """Task claims in which the submission decides. Reading, writing and clean-up are as in the reference."""
 
     def claim(self, phase: str, index: int, *, is_first: bool) -> ours.Claim | None:
+        """Claim a task through the submission. Return None if it declines or its transaction fails."""
         place, deadline = (self._job_id, phase, index), zk.Deadline(zk.STEP_S)
         attempt, task = Attempt(), Task(0)
         if not is_first:
@@ -57,20 +61,22 @@ class Claims(ours.Claims):
                 attempt = Attempt.from_bytes(found[0])
         if not answer.is_free(task, zk.session_id(self._client) or 0):
             return None
-        mine = claimed(attempt, self._name)
-        claiming = _Transaction(self._client, place, self._name, mine.to_bytes())
+        new_attempt = claimed(attempt, self._name)
+        claiming = _Transaction(self._client, place, self._name, new_attempt.to_bytes())
         token = answer.claim(task, claiming)
         try:
             zk.commit(claiming.request, deadline)
         except zk.TransactionFailed:
             return None
-        return ours.Claim(phase, index, mine, token)
+        return ours.Claim(phase, index, new_attempt, token)
 
     def store(self, claim: ours.Claim, done: Done) -> None:
+        """Store a result through the submission's transaction, and clean up if that is refused."""
         place = self._job_id, claim.phase, claim.index
         storing = _Transaction(self._client, place, self._name, done.to_bytes())
         answer.store(claim.version, storing)
         try:
             zk.commit(storing.request, zk.Deadline(zk.STEP_S))
         except zk.TransactionFailed:
-            super().store(replace(claim, version=_NO_VERSION), done)  # refused again: ours removes the file
+            # the reference is refused too, and removes the file
+            super().store(replace(claim, version=_NO_VERSION), done)
