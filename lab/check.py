@@ -22,7 +22,7 @@ from lab.backends import LOOKS
 from lab.ensemble import EnsembleError, SrvrReply, ask
 from lab.entrance import PAGE_PORT
 from lab.interrupts import Interrupts
-from lab.kubectl import ClusterError, Said, context_of, run
+from lab.kubectl import ClusterError, Said, TooSlow, context_of, run
 from lab.minikube import MinikubeDownError, State, parse_state, remedy_for
 from lab.proxy import listeners
 
@@ -159,8 +159,8 @@ def port() -> Look:
 def docker() -> Look:
     """Check that Docker is installed, and that its engine responds to this user."""
     result = asked("docker", "version", "--format", "{{.Server.Version}}")
-    if isinstance(result, str):
-        return Look("Docker", "not installed", DOCKER)
+    if isinstance(result, Look):
+        return result
     if result.status != 0 and "permission denied" in result.last_line:
         remedy = "sudo usermod -aG docker $USER, then log in again"
         return Look("Docker", "this user may not use its engine", remedy)
@@ -175,8 +175,8 @@ def minikube() -> Look:
     The `docker-env` command in the course notes needs the Docker runtime.
     """
     result = asked("minikube", "profile", "list", "--output=json")
-    if isinstance(result, str):
-        return Look("minikube", "not installed", result)
+    if isinstance(result, Look):
+        return result
     profile = context_of(os.environ)
     runtime, state = profile_of(profile, result.output)
     if runtime is None:
@@ -186,11 +186,10 @@ def minikube() -> Look:
         remedy = "start Docker, or the driver that minikube was created with"
         return Look("minikube", "installed, but its state is unknown", remedy)
     # The list of profiles says "OK" even if a worker node is stopped.
-    status = asked("minikube", "status", "-p", profile) if state == "OK" else ""
-    if (
-        isinstance(status, Said)
-        and (actual := parse_state(status.status, status.output)) is not State.RUNNING
-    ):
+    status = asked("minikube", "status", "-p", profile) if state == "OK" else None
+    if isinstance(status, Look):
+        return status
+    if status is not None and (actual := parse_state(status.status, status.output)) is not State.RUNNING:
         return Look("minikube", actual.value, remedy_for(profile, actual))
     if runtime != "docker":
         tool = f"minikube -p {profile}"
@@ -218,17 +217,16 @@ def profile_of(name: str, listed: str) -> tuple[str | None, str]:
 def kubectl() -> Look:
     """Check that kubectl is installed."""
     result = asked("kubectl", "version", "--client", "--output=json")
-    return (
-        Look("kubectl", "not installed", result) if isinstance(result, str) else Look("kubectl", "installed")
-    )
+    return result if isinstance(result, Look) else Look("kubectl", "installed")
 
 
-def asked(*words: str) -> Said | str:
-    """Run a tool and return its result, or a string if it is not installed or times out.
-
-    For a missing tool, the string says where to get it.
-    """
+def asked(tool: str, *arguments: str) -> Said | Look:
+    """Run a tool and return its result. If the tool is missing or hangs, return the failed check instead."""
+    name = "Docker" if tool == "docker" else tool
     try:
-        return run(words, Interrupts())
+        return run((tool, *arguments), Interrupts())
+    except TooSlow as error:
+        remedy = "try again" if tool == "kubectl" else "restart Docker, then try again"
+        return Look(name, f"installed, but it does not respond ({error})", remedy)
     except ClusterError as error:
-        return str(error).partition(": ")[2]
+        return Look(name, "not installed", DOCKER if tool == "docker" else str(error).partition(": ")[2])

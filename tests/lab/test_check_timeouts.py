@@ -1,0 +1,14 @@
+"""These tests check what `make check` reports about a tool that hangs."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from lab import check
+from lab.kubectl import TooSlow
+
+
+@pytest.mark.parametrize("tool", ["docker", "minikube", "kubectl"])
+def test_a_tool_that_hangs_is_not_reported_as_missing(tool, monkeypatch):
+    monkeypatch.setattr(check, "run", Mock(side_effect=TooSlow("no end within 30 s")))
+    assert "does not respond" in repr(getattr(check, tool)())
