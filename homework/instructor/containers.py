@@ -83,17 +83,16 @@ class ContainerRunner:
         try:
             container.put_archive(_SOLUTION, _tar(task.files))
             # The solution could read a secret in the command line or the environment.
-            with closing(container.attach_socket(params={"stdin": 1, "stream": 1})) as stdin:
+            with _standard_input(container) as stdin:
                 with self._lock:
                     if self._is_stopped:
                         return ""
                     container.start()
                     self._running.add(container)
-                connection: Any = getattr(stdin, "_sock", stdin)  # the SDK's wrapper can only read
-                connection.sendall(os.fsencode(secret) + b"\n")
-                connection.shutdown(socket.SHUT_WR)
-            with suppress(requests.RequestException):  # a timeout; a lost engine fails the next call, too
-                container.wait(timeout=TIME_LIMIT_S)
+                stdin.sendall(os.fsencode(secret) + b"\n")
+                stdin.shutdown(socket.SHUT_WR)
+                with suppress(requests.RequestException):  # a timeout; a lost engine also fails the next call
+                    container.wait(timeout=TIME_LIMIT_S)
             output: bytes = container.logs(stderr=False)
             return output.decode(errors="replace")
         finally:
@@ -134,6 +133,18 @@ class ContainerRunner:
                 type="json-file", config={"max-size": str(MAX_OUTPUT_BYTES), "max-file": "1"}
             ),
         )
+
+
+@contextmanager
+def _standard_input(container: Container) -> Iterator[Any]:
+    """Yield a socket that is connected to the container's standard input."""
+    wrapper: Any = container.attach_socket(params={"stdin": 1, "stream": 1})
+    # The SDK's wrapper can only read, and closing it would leave the socket and its HTTP response open.
+    with (
+        closing(getattr(wrapper, "_sock", wrapper)) as connection,
+        closing(getattr(wrapper, "_response", wrapper)),
+    ):
+        yield connection
 
 
 def _require_image(engine: DockerClient) -> None:
