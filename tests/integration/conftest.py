@@ -1,4 +1,8 @@
-"""What is seen here was brought by a watch or by the connection's return: the safety nets never come."""
+"""This module provides the fixtures of the integration tests, and runs the tests on simulated servers.
+
+Periodic rechecks are turned off by default, so a change that a test sees was delivered by a watch or by a
+reconnect.
+"""
 
 import logging
 from contextlib import contextmanager
@@ -6,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 from kazoo.handlers.eventlet import SequentialEventletHandler
 
-from app.mapreduce import uploads  # here, and not by each of the forks again
+from app.mapreduce import uploads  # imported once here, so that no fork imports it again
 from app.zookeeper import client as zk
 from app.zookeeper.reconcile import Reconciler
 from app.zookeeper.surroundings import around
@@ -18,27 +22,32 @@ _ATTEMPTS = 10
 
 
 def expire(client, hosts):
-    """End a client's session for the servers, behind its back: who presents its id and password may close it.
+    """Expire a client's session on the servers without telling the client.
 
-    Its owner notices that the session has moved, and may move it back before it is closed. So it is asked for
-    until the servers don't know it any more. ``hosts``: past the client's own link.
+    Any client that presents a session's id and password may close that session. The owner notices that the
+    session has moved and may take it back before it is closed, so this repeats until the servers don't
+    know the session.
+
+    Args:
+        client: The owner of the session.
+        hosts: The addresses of the servers, bypassing the client's own link.
     """
-    session = client._session_id, client._session_passwd  # known also while its link is down
+    session = client._session_id, client._session_passwd  # available even while its link is down
     for _ in range(_ATTEMPTS):
         thief = around().client(hosts, handler=SequentialEventletHandler(), timeout=2.0)
         thief._session_id, thief._session_passwd = session
         thief.start_async().wait(30)
         assert thief.connected, "the session could not be taken over"
-        got = thief.client_id
+        granted = thief.client_id
         zk.disconnect(thief)
-        if got[0] != session[0]:
+        if granted[0] != session[0]:
             return
     pytest.fail("the session could not be ended: its owner took it back each time")
 
 
 @contextmanager
 def cut(link, *, down=False):
-    """Nothing passes for a while; with ``down``, its connections break, too."""
+    """Block all traffic on a link during the ``with`` block. With ``down``, also break its connections."""
     (link.down if down else link.cut)()
     try:
         yield
@@ -48,8 +57,10 @@ def cut(link, *, down=False):
 
 @pytest.fixture(autouse=True)
 def _no_safety_net():
+    """Turn off periodic rechecks and sweeps, which would hide a missed watch."""
     defaults = Reconciler.__init__.__kwdefaults__
-    with pytest.MonkeyPatch.context() as patch:  # a test's own is undone before its place is left
+    # The monkeypatch fixture won't do: it is undone before the place fixture is torn down.
+    with pytest.MonkeyPatch.context() as patch:
         patch.setitem(defaults, "recheck_s", NEVER_S)
         patch.setattr("app.zookeeper.client.STEP_S", 15.0)  # a busy machine may take more than three seconds
         patch.setattr(uploads, "_SWEEP_S", NEVER_S)
@@ -58,35 +69,41 @@ def _no_safety_net():
 
 @pytest.fixture
 def client(place):
+    """Return a client in the test's own chroot."""
     return place.client()
 
 
 @pytest.fixture
 def watching(place):
-    """A client that only looks at what the others do."""
+    """Return a client that only observes what other clients do."""
     return place.client()
 
 
 @pytest.fixture
 def link(place):
+    """Return a link to the servers that the test can cut or slow down."""
     return place.link()
 
 
 @pytest.fixture
 def cast(place, tmp_path):
+    """Return a factory for the participants of a primary-backup test."""
     return Cast(place, tmp_path)
 
 
 @pytest.fixture
 def no_trouble(capfd, caplog):
-    """No green thread dies with a traceback, and kazoo meets nothing that it can't handle."""
+    """Fail the test if a green thread dies with a traceback, or if kazoo or the app logs an error."""
     yield
     assert "Traceback" not in capfd.readouterr().err
     assert [record for record in caplog.get_records("call") if record.levelno >= logging.ERROR] == []
 
 
 def pytest_generate_tests(metafunc):
-    """On simulated servers, in virtual time: test_differential.py holds them true to real ones."""
+    """Choose each test's ensemble. The default is simulated servers in virtual time.
+
+    test_differential.py checks that the simulated servers behave like real ones.
+    """
     if "ensemble" in metafunc.fixturenames:
         chosen = getattr(metafunc.module, "ensembles", getattr(metafunc.function, "ensembles", ["simulated"]))
         metafunc.parametrize("ensemble", chosen, indirect=True)
@@ -94,15 +111,17 @@ def pytest_generate_tests(metafunc):
 
 @pytest.fixture
 def ensemble(request):
+    """Return the simulated or the real ZooKeeper ensemble, whichever was chosen for the test."""
     return simulated.Ensemble() if request.param == "simulated" else request.getfixturevalue("real_ensemble")
 
 
 def pytest_runtest_protocol(item, nextitem):
+    """Run a test on simulated servers in a forked process. Leave other tests to pytest."""
     if getattr(item, "callspec", None) is None or item.callspec.params.get("ensemble") != "simulated":
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for report in simulated.run(item):
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
-    item.session._setupstate.teardown_exact(nextitem)  # of the tests in this process
+    item.session._setupstate.teardown_exact(nextitem)  # fixtures of the tests that ran in this process
     return True

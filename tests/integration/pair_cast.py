@@ -1,7 +1,7 @@
-"""The cast of the primary-backup tests: sides with a link, a disk and a memory of their steps.
+"""This module builds the participants of the primary-backup tests, each with a link, a disk and a step log.
 
-Members take their roles from the election. Where a test must hold every step in its own hand, it records a
-pair in ``/epoch`` itself (:meth:`Cast.record`) and makes the Primary and the Backup by hand.
+Members get their roles from the election. A test that must control every step writes a pair to ``/epoch``
+itself (:meth:`Cast.record`) and creates the Primary and the Backup by hand.
 """
 
 import threading
@@ -26,43 +26,51 @@ from app.zookeeper import client as zk, paths
 from app.zookeeper.link import Link
 from tests.conftest import STEADY_SESSION_S, eventually, listed, synced
 
-# Long enough for a loaded machine where an ACK is to come, short where a test waits for it in vain.
+# ACK timeouts: long enough for a busy machine if an ACK is expected, and short if none will come.
 PATIENT_S, IMPATIENT_S = 40.0, 0.4
 
 
 @dataclass
 class Side:
-    """One participant."""
+    """One participant of a primary-backup test.
+
+    Attributes:
+        steps: The protocol steps that it has taken, as (step, job id).
+        on: Callbacks by step name. Each runs once, right after that step.
+    """
 
     name: str
     link: Link
     client: Any
     disk: Disk
     steps: list[tuple[str, str]] = field(default_factory=list)
-    on: dict[str, Callable[[], object]] = field(default_factory=dict)  # done once, right after that step
+    on: dict[str, Callable[[], object]] = field(default_factory=dict)
 
     def on_step(self, step, job_id):
+        """Log a step and run the callback for it, if there is one."""
         self.steps.append((step, job_id))
         self.on.pop(step, lambda: None)()
 
     def did(self, step, job_id):
+        """Return how often the participant has taken this step for this job."""
         return self.steps.count((step, job_id))
 
     def copies(self):
-        """What is on its disk, by file name; a temporary file would show too."""
+        """Return the contents of its disk by file name, including temporary files."""
         found = {}
         for path in self.disk.folder.iterdir():
-            with suppress(FileNotFoundError):  # dropped while we look
+            with suppress(FileNotFoundError):  # deleted since the listing
                 found[path.name] = path.read_bytes()
         return found
 
     def has(self, job_id, payload):
+        """Return whether its disk holds an intact copy of this payload."""
         return self.copies().get(f"{job_id}.{Digest.of(payload).sha256}") == payload
 
 
 @dataclass
 class MemberSide(Side):
-    """One participant that stands for election."""
+    """A participant that takes part in the election."""
 
     member: Any = None
 
@@ -73,7 +81,7 @@ class MemberSide(Side):
 
 
 class Cast:
-    """Makes the sides of one test, and looks at the store with eyes of its own."""
+    """Creates the participants of one test, and inspects ZooKeeper through a client of its own."""
 
     def __init__(self, place, folder):
         self.place = place
@@ -83,11 +91,12 @@ class Cast:
     # -- by hand --
 
     def side(self, name):
+        """Return a new participant that has no role yet."""
         link = self.place.link()
         return Side(name, link, self.place.client(link, STEADY_SESSION_S), Disk(self._folder / name))
 
     def record(self, primary, backup):
-        """Seat the two and write them into ``/epoch``, whatever was there."""
+        """Create election znodes for the pair, write it to ``/epoch``, and return the new epoch."""
         old = self.epoch()
         new = old.led_by(primary.name, self.take_seat(primary))
         if backup is not None:
@@ -96,41 +105,44 @@ class Cast:
         return Epoch.from_znode(new.to_bytes(), stat.version)
 
     def change_backup(self, epoch, backup):
-        """What the primary's own candidate does: the next epoch, with another backup or none."""
+        """Write the next epoch with another backup or none, as the primary's candidate would."""
         new = epoch.backed_up_by(*(backup.name, self.take_seat(backup)) if backup else (None, None))
         zk.wait(self.eyes.set_async(paths.EPOCH, new.to_bytes(), epoch.znode_version), zk.Deadline(20))
         return new
 
     def free_backup_seat(self, epoch):
+        """Delete the backup's election znode, as if its session had expired."""
         zk.wait(self.eyes.delete_async(f"{paths.ELECTION}/{epoch.backup_seat}"), zk.Deadline(20))
 
     def take_seat(self, side, *, ready_for=None):
+        """Create an election znode, optionally marked as ready for an epoch, and return its name."""
         prefix = f"{paths.ELECTION}/{side.name}~by-hand~"
-        said = str(ready_for.number).encode() if ready_for is not None else b""
-        asked = side.client.create_async(prefix, said, ephemeral=True, sequence=True)
-        return str(zk.wait(asked, zk.Deadline(20)).rsplit("/", 1)[1])
+        ready_epoch = str(ready_for.number).encode() if ready_for is not None else b""
+        request = side.client.create_async(prefix, ready_epoch, ephemeral=True, sequence=True)
+        return str(zk.wait(request, zk.Deadline(20)).rsplit("/", 1)[1])
 
     def primary(self, side, epoch, ack_timeout_s=PATIENT_S):
+        """Return a Primary on this participant."""
         return Primary(side.client, side.disk, epoch, ack_timeout_s=ack_timeout_s, on_step=side.on_step)
 
     def backup(self, side, epoch):
-        """Started."""
+        """Start and return a Backup on this participant."""
         return self.place.started(Backup(side.client, side.disk, epoch, side.name, on_step=side.on_step))
 
     def recorded(self, ack_timeout_s=PATIENT_S):
-        """A primary "a" without an election; "b" is recorded as its backup, and has yet to start."""
+        """Return "a", "b" and a Primary on "a". "b" is recorded as the backup but not started."""
         a, b = self.side("a"), self.side("b")
         return a, b, self.primary(a, self.record(a, b), ack_timeout_s)
 
     def pair(self, ack_timeout_s=PATIENT_S):
-        """The same with a started backup."""
+        """Return "a", "b", a Primary on "a" and a started Backup on "b"."""
         a, b, primary = self.recorded(ack_timeout_s)
         return a, b, primary, self.backup(b, primary.epoch)
 
     # -- by election --
 
     def member(self, name, ack_timeout_s=PATIENT_S, session_s=STEADY_SESSION_S):
-        """Started; whoever comes first leads."""
+        """Start and return a member. The first member to start becomes the primary."""
         link = self.place.link()
         side = MemberSide(name, link, self.place.client(link, session_s), Disk(self._folder / name))
         side.member = self.place.started(
@@ -139,7 +151,7 @@ class Cast:
         return side
 
     def members(self, *names, ack_timeout_s=PATIENT_S):
-        """In line in this order, with the first two recorded as the pair."""
+        """Start members in this order, and wait until the first two are primary and backup."""
         sides = []
         for name in names:
             sides.append(self.member(name, ack_timeout_s))
@@ -148,6 +160,7 @@ class Cast:
         return sides
 
     def wait_for_pair(self, primary, backup):
+        """Wait until these members are primary and backup in the same epoch."""
         eventually(
             lambda: (
                 primary.member.primary is not None
@@ -158,7 +171,7 @@ class Cast:
             what=f"{primary.name} leads with {backup.name}",
         )
 
-    # -- the store, seen by nobody's link --
+    # -- ZooKeeper, accessed without any participant's link --
 
     def epoch(self):
         data, stat = zk.wait(synced(self.eyes).get_async(paths.EPOCH), zk.Deadline(20))
@@ -181,7 +194,7 @@ class Cast:
         zk.wait(self.eyes.create_async(path, data), zk.Deadline(20))
 
     def publish(self, job_id, payload, ack=None):
-        """A record without an outcome, as a primary that died leaves it."""
+        """Create a record without an outcome, as a crashed primary leaves it."""
         self.create(paths.job(job_id), payload)
         if ack is not None:
             self.create(paths.backup_ack(job_id), ack.to_bytes())
@@ -191,7 +204,7 @@ class Cast:
         zk.wait(self.eyes.set_async(paths.job(job_id), b"blank"), zk.Deadline(20))
 
     def remove(self, job_id):
-        """As if it had been forgotten: record, ACK and outcome at once."""
+        """Delete a transaction's record, ACK and outcome atomically, as the cleanup would."""
         removing = self.eyes.transaction()
         for path in (paths.outcome(job_id), paths.backup_ack(job_id), paths.job(job_id)):
             removing.delete(path)
@@ -203,57 +216,62 @@ class Cast:
 
 
 def new_id():
+    """Return a new job id."""
     return job_id_for(uuid.uuid4().hex)
 
 
 def valid_ack(epoch, payload):
+    """Return the ACK that the epoch's backup would write for this payload."""
     digest = Digest.of(payload)
     return Ack(author=epoch.backup or "", epoch=epoch.number, size=digest.size, sha256=digest.sha256)
 
 
 class Ending:
-    """A call in a green thread of its own, and how it ended: a result, or an exception."""
+    """A call that runs in its own green thread."""
 
     def __init__(self, call, *args):
         self._thread = eventlet.spawn(ending, partial(call, *args))
 
     def get(self):
+        """Wait for the call, and return its result or the exception that it raised."""
         with eventlet.Timeout(60):
             result, error = self._thread.wait()
         return error or result
 
 
 def asked_again(call, *args):
-    """How it ends for a user who asks again as long as it is in doubt."""
-    endings = []
+    """Retry a call while it is in doubt, and return its final result or exception."""
+    outcomes = []
 
     def ask():
-        endings.append(Ending(call, *args).get())
-        return not isinstance(endings[-1], InDoubt)
+        outcomes.append(Ending(call, *args).get())
+        return not isinstance(outcomes[-1], InDoubt)
 
     eventually(ask)
-    return endings[-1]
+    return outcomes[-1]
 
 
 @contextmanager
 def when_sent(client, path_end, act):
-    """Do ``act`` once, just before the first transaction that creates a path with this end goes out."""
+    """Call ``act`` once, just before sending the first transaction that creates a path ending in
+    ``path_end``.
+    """
     real = client.transaction
-    done = []
+    acted = []
 
     def transaction():
-        made = real()
-        commit_async = made.commit_async
+        pending = real()
+        commit_async = pending.commit_async
 
         def commit():
-            created = [str(getattr(operation, "path", "")) for operation in made.operations[1:]]
-            if not done and any(path.endswith(path_end) for path in created):
-                done.append(True)
+            created = [str(getattr(operation, "path", "")) for operation in pending.operations[1:]]
+            if not acted and any(path.endswith(path_end) for path in created):
+                acted.append(True)
                 act()
             return commit_async()
 
-        made.commit_async = commit
-        return made
+        pending.commit_async = commit
+        return pending
 
     client.transaction = transaction
     try:
@@ -263,7 +281,7 @@ def when_sent(client, path_end, act):
 
 
 class HeldDisk(Disk):
-    """A disk on which saving hangs until it is released: of everything, or of ``only`` one transaction."""
+    """A disk whose saves block until ``released`` is set: all saves, or those of the job ``only``."""
 
     def __init__(self, folder, only=None):
         super().__init__(folder)
@@ -275,7 +293,7 @@ class HeldDisk(Disk):
         if self._only in (None, job_id):
             self.saving += 1
             deadline = zk.Deadline(100)
-            while not self.released.is_set():  # in a thread, or, in virtual time, in a green one
+            while not self.released.is_set():  # runs in a thread (a green one in virtual time)
                 assert not deadline.passed
                 time.sleep(0.01)
         is_new = super().save(job_id, payload)
@@ -284,12 +302,15 @@ class HeldDisk(Disk):
 
 
 def hold(side, role, only=None):
-    """From now on, saving hangs in this role of this side."""
+    """Give this participant's role a HeldDisk, so that its saves block, and return the disk."""
     side.disk = role._disk = held = HeldDisk(side.disk.folder, only)
     return held
 
 
 def crash(side):
-    """The process is gone, and its session too (a test of the timeout itself cuts the link instead)."""
+    """Stop a member and end its session at once.
+
+    A test of the session timeout itself cuts the link instead.
+    """
     side.member.stop()
     zk.disconnect(side.client)

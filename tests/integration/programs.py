@@ -1,11 +1,11 @@
-"""A program of operations by several sessions, and what came of each, on real or on simulated servers.
+"""This module runs a program of ZooKeeper operations by several sessions, on real or simulated servers.
 
-``python -m tests.integration.programs`` reads a program from each line of its input, and answers with a line.
-A program is a list of steps, one after the other:
+``python -m tests.integration.programs`` reads one program from each line of its input, runs it on
+simulated servers, and prints the results as one line. A program is a list of steps, which run in order:
 
     {"by": 0, "do": "create", "path": "/a", "data": "x", "ephemeral": true}
 
-After each step every session asks to be brought up to date (sync), so what each sees is determined.
+Every session syncs after each step, so what each session sees is deterministic.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from kazoo.protocol.states import Callback, WatchedEvent, ZnodeStat
 from app.zookeeper import client as zk
 
 Step = Mapping[str, Any]
-# Real servers may be slow; what takes longer is no answer to compare.
+# Real servers may be slow. A request that takes longer than this has no result to compare.
 _PATIENCE_S = 30.0
 _NOT_OPTIONS = ("by", "do", "path", "parts")
 
@@ -37,10 +37,10 @@ class _Session:
 
 
 class Run:
-    """One program on one ensemble.
+    """One run of a program on one ensemble.
 
     Args:
-        connect: makes a client with a new session, below an empty root of this program's own.
+        connect: Returns a client with a new session, in an empty chroot that only this program uses.
     """
 
     def __init__(self, connect: Callable[[], Any]) -> None:
@@ -50,45 +50,55 @@ class Run:
         self._zxids: set[int] = set()
 
     def play(self, program: Sequence[Step]) -> list[Any]:
-        """What each step answered, and whose watches then fired. Raises one of zk.NO_REPLY."""
+        """Run the program, and return each step's result with the watch events that it triggered.
+
+        Raises one of ``zk.NO_REPLY`` if the servers don't reply.
+        """
         try:
             raw = [self._step(number, step) for number, step in enumerate(program)]
         finally:
             for session in self._open.values():
                 zk.disconnect(session.client)
         ranks = {zxid: rank for rank, zxid in enumerate(sorted(self._zxids))}
-        told: list[Any] = json.loads(json.dumps(raw, default=lambda zxid: ranks[zxid.number]))
-        return told
+        results: list[Any] = json.loads(json.dumps(raw, default=lambda zxid: ranks[zxid.number]))
+        return results
 
     def _step(self, number: int, step: Step) -> Any:
         session = self._session(step["by"])
-        for one in self._open.values():
-            one.heard.clear()
+        for open_session in self._open.values():
+            open_session.heard.clear()
         try:
-            answer = self._do(session, number, step)
+            result = self._do(session, number, step)
         except zk.NO_REPLY:
             raise
         except KazooException as error:
-            answer = _name(error)
-        for one in self._open.values():
-            self._catch_up(one)
+            result = _name(error)
+        for open_session in self._open.values():
+            self._catch_up(open_session)
         if step["do"] == "close":
-            for one in self._open.values():
-                one.heard.sort()  # its ephemeral znodes go in any order
-        return [answer, {who: _in_order(one) for who, one in sorted(self._open.items()) if one.heard}]
+            for open_session in self._open.values():
+                open_session.heard.sort()  # ephemeral znodes are deleted in any order
+        return [
+            result,
+            {
+                participant: _in_order(open_session)
+                for participant, open_session in sorted(self._open.items())
+                if open_session.heard
+            },
+        ]
 
-    def _session(self, who: int) -> _Session:
-        if who not in self._open:
-            session = self._open[who] = _Session(self._connect(), len(self._owners))
+    def _session(self, participant: int) -> _Session:
+        if participant not in self._open:
+            session = self._open[participant] = _Session(self._connect(), len(self._owners))
             self._owners[zk.session_id(session.client) or -1] = f"session {session.number}"
-        return self._open[who]
+        return self._open[participant]
 
     def _catch_up(self, session: _Session) -> None:
-        """Nothing that has happened is unknown to it: sync, and what its callbacks have yet to say."""
+        """Sync the session, and wait until its pending watch callbacks have run."""
         _wait(session.client.sync_async("/"))
-        said: Any = event.Event()
-        session.client.handler.dispatch_callback(Callback("watch", said.send, ()))
-        said.wait(_PATIENCE_S)
+        drained: Any = event.Event()
+        session.client.handler.dispatch_callback(Callback("watch", drained.send, ()))
+        drained.wait(_PATIENCE_S)
 
     def _do(self, session: _Session, number: int, step: Step) -> Any:
         client, do = session.client, step["do"]
@@ -106,10 +116,13 @@ class Run:
         return self._told(_wait(getattr(client, f"{do}_async")(step["path"], **options)))
 
     def _watch(self, session: _Session, number: int) -> Callable[[WatchedEvent], None]:
-        return lambda said: session.heard.append((said.type, said.path, number))
+        return lambda watched: session.heard.append((watched.type, watched.path, number))
 
     def _told(self, result: Any) -> Any:
-        """As JSON: of stats what two ensembles have in common; zxids as their rank in this program."""
+        """Convert a result to JSON values that can be compared across ensembles.
+
+        A stat keeps only the comparable fields. ``play`` later replaces each zxid with its rank.
+        """
         if isinstance(result, ZnodeStat):
             return self._stat(result)
         if isinstance(result, KazooException):
@@ -157,15 +170,15 @@ def _wait(result: Any) -> Any:
 
 
 def _in_order(session: _Session) -> list[Any]:
-    """Events as they came; of one event's watches any may be called first."""
-    told: list[Any] = []
+    """Return the events in arrival order. Sort the watches of one event, since any may fire first."""
+    events: list[Any] = []
     for _, same in groupby(session.heard, key=lambda heard: heard[:2]):
-        told += sorted(same)
-    return told
+        events += sorted(same)
+    return events
 
 
 def main() -> None:
-    """Each program on servers of its own, in virtual time."""
+    """Run each program from standard input on a new simulated ensemble, in virtual time."""
     import random
 
     from lab.simulated import clock
@@ -177,14 +190,14 @@ def main() -> None:
     for number, line in enumerate(sys.stdin):
         latency = Latency()
         ensemble = SimulatedEnsemble(3, random.Random(f"servers {number}"), latency)
-        way = SimulatedLink(latency, random.Random(f"network {number}"))
-        owner = connected(Client(ensemble, way, timeout=10.0))
+        link = SimulatedLink(latency, random.Random(f"network {number}"))
+        owner = connected(Client(ensemble, link, timeout=10.0))
         owner.create("/root")
 
-        def connect(ensemble: SimulatedEnsemble = ensemble, way: SimulatedLink = way) -> Any:
-            return connected(Client(ensemble, way, chroot="/root", timeout=10.0))
+        def connect(ensemble: SimulatedEnsemble = ensemble, link: SimulatedLink = link) -> Any:
+            return connected(Client(ensemble, link, chroot="/root", timeout=10.0))
 
-        print(json.dumps(Run(connect).play(json.loads(line))), flush=True)  # noqa: T201 (its answer)
+        print(json.dumps(Run(connect).play(json.loads(line))), flush=True)  # noqa: T201 (the output)
 
 
 if __name__ == "__main__":

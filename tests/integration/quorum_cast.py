@@ -1,4 +1,4 @@
-"""Who plays in the tests of the quorum: five hosts, each on a link of its own, and those who ask them."""
+"""This module builds the participants of the quorum tests: five replica hosts, their links and clients."""
 
 import random
 from contextlib import contextmanager
@@ -19,7 +19,7 @@ OBJECT = "array"
 
 
 class Asking(random.Random):
-    """Chooses these replicas first."""
+    """A fake random source that makes a register ask the given replicas first."""
 
     def __init__(self, *first):
         super().__init__()
@@ -30,7 +30,7 @@ class Asking(random.Random):
 
 
 class Staged(Replicas):
-    """The real access; a test may step in before a store, and sees which stores have been answered."""
+    """Real replica access, with a hook before each store and a list of the stores that have returned."""
 
     def __init__(self, clients):
         super().__init__(OBJECT, list(clients))
@@ -45,7 +45,7 @@ class Staged(Replicas):
 
 
 class Cast:
-    """Five links; through link i, a session that hosts replica i and a session that asks it."""
+    """Five links. Link i carries one session that hosts replica i and one session that accesses it."""
 
     def __init__(self, place):
         self.place = place
@@ -55,49 +55,52 @@ class Cast:
         self.hosts = {
             index: place.started(ReplicaHost(self.sessions[index], index, f"host-{index}")) for index in ALL
         }
-        self.director = place.client()  # sees and moves the scenery, beside all links
+        self.director = place.client()  # inspects and changes znodes, bypassing all links
         self.until_online(*ALL)
 
     def client_of(self, servers):
-        """A session that never leaves these servers."""
+        """Return a client that connects only to these servers."""
         return self.place.client(self.place.link(servers), STEADY_SESSION_S)
 
     def replicas(self):
         return Staged(self.askers.values())
 
     def register(self, replicas=None, **options):
-        patience = {"timeout_s": 20.0, **options}  # a machine may be busy elsewhere
-        return Register(replicas or self.replicas(), Quorum(), **patience)
+        """Return a register that uses the correct quorum protocol."""
+        settings = {"timeout_s": 20.0, **options}  # generous, for a busy machine
+        return Register(replicas or self.replicas(), Quorum(), **settings)
 
     def notes(self, replicas=None):
+        """Return a register that uses the naive version."""
         return NotesRegister(replicas or self.replicas(), Quorum(), timeout_s=20.0)
 
-    # -- what there is, seen without any protocol ---------------------------------------------------------
+    # -- direct reads, which bypass the protocol ----------------------------------------------------------
 
     def znodes(self):
-        """Each replica's bytes and the transaction that wrote them; None where the znode is gone."""
+        """Return each replica's data and mzxid by index, or None where the znode is missing."""
         director = synced(self.director)
         found = {index: zk.get(director, paths.replica(OBJECT, index), zk.Deadline(20)) for index in ALL}
         return {index: (node[0], node[1].mzxid) if node else None for index, node in found.items()}
 
     def held(self):
+        """Return the versioned value of each existing replica, by index."""
         return {index: decode(node[0]) for index, node in self.znodes().items() if node}
 
     def values(self):
-        """What replicas 1 to 5 hold."""
+        """Return the values of replicas 1 to 5."""
         return [held.value for held in self.held().values()]
 
     def owner(self, index):
-        """The session that hosts the replica."""
+        """Return the id of the session that hosts the replica, or None."""
         found = zk.get(synced(self.director), paths.host(index), zk.Deadline(20))
         return found[1].ephemeralOwner if found else None
 
     def until_online(self, *indices):
-        """Wait until each of these replicas has its own host, and can be asked."""
+        """Wait until each of these replicas is served by its own host and is reachable."""
 
         def is_served(index):
-            its = zk.session_id(self.sessions[index])
-            return self.askers[index].connected and its is not None and self.owner(index) == its
+            session_id = zk.session_id(self.sessions[index])
+            return self.askers[index].connected and session_id is not None and self.owner(index) == session_id
 
         eventually(lambda: all(map(is_served, indices)), what="all replicas served")
 
@@ -105,7 +108,7 @@ class Cast:
 
     @contextmanager
     def without(self, *indices):
-        """These can't be reached for a moment, shorter than their sessions."""
+        """Make these replicas unreachable during the block, which is shorter than their sessions."""
         try:
             for index in indices:
                 self.links[index].down()
@@ -116,20 +119,21 @@ class Cast:
         self.until_online(*indices)
 
     def dies(self, *indices):
-        """The host of each is gone for the store, now; who asks has no trouble with the network."""
+        """Stop these hosts and end their sessions at once. The clients' connections stay healthy."""
         for index in indices:
             self.hosts[index].stop()
             zk.disconnect(self.sessions[index])
         eventually(lambda: all(self.owner(index) is None for index in indices))
 
     def returns(self, *indices):
-        """A new life of the host, with a session of its own."""
+        """Restart these hosts, each with a new session."""
         for index in indices:
             self.sessions[index] = self.place.client(self.links[index], STEADY_SESSION_S)
             self.hosts[index] = self.place.started(ReplicaHost(self.sessions[index], index, f"host-{index}"))
         self.until_online(*indices)
 
     def heal(self, *indices):
+        """Heal the links of these replicas, or all links if none is given."""
         for index in indices or ALL:
             self.links[index].heal()
 
@@ -138,7 +142,7 @@ class Cast:
 
 
 def recorded(recorder, name, register):
-    """A write of something new, and a read, both written down."""
+    """Return two functions that record their operation: one writes a new value, the other reads."""
     numbers = count(1)
 
     def write():
@@ -152,12 +156,12 @@ def recorded(recorder, name, register):
 
 
 def shown(held):
-    """As a history has it: null is "never written"."""
+    """Return a value as a history records it, with None for "never written"."""
     return None if held == UNWRITTEN else held.value.decode()
 
 
 class Load:
-    """Some clients that read and write until told to stop; every operation is recorded."""
+    """Clients that read and write until they are stopped. Every operation is recorded."""
 
     def __init__(self, registers, recorder):
         self._recorder = recorder
@@ -177,7 +181,7 @@ class Load:
             eventlet.sleep(choose.uniform(0, 0.02))
 
     def until_done(self, more):
-        """Wait until this many further operations have ended well."""
+        """Wait until ``more`` further operations have succeeded."""
         goal = self._done() + more
         eventually(lambda: self._done() >= goal, what=f"{more} more operations")
 

@@ -1,4 +1,7 @@
-"""A test on simulated servers, in a process of its own: there virtual time begins, and it begins for good."""
+"""This module runs a test on simulated servers, in a forked process.
+
+The test needs its own process because a process cannot switch back from virtual time.
+"""
 
 import gc
 import json
@@ -14,33 +17,34 @@ from app.zookeeper.surroundings import around
 from lab.simulated import clock, edges
 
 SEED = 1
-LIMIT_S = 200  # less than pytest's own, which would end the parent's waiting
+LIMIT_S = 200  # shorter than pytest's timeout, which would interrupt the waiting parent
 
 
 def run(item):
-    """The test's reports, from a fork of this process."""
+    """Run the test in a fork of this process, and return its pytest reports."""
     reading, writing = os.pipe()
-    with warnings.catch_warnings(action="ignore"):  # eventlet's: its hub doesn't survive a fork, and need not
+    # eventlet warns that its hub doesn't survive a fork. The child doesn't need that hub.
+    with warnings.catch_warnings(action="ignore"):
         child = os.fork()
     if child == 0:
         os.close(reading)
         _in_the_child(item, writing)
     os.close(writing)
     with os.fdopen(reading, encoding="utf-8") as pipe:
-        told = pipe.read()
+        output = pipe.read()
     _, status = os.waitpid(child, 0)
-    if not told:
-        why = f"its process ended with {status}"
-        return [pytest.TestReport(item.nodeid, item.location, {}, "failed", why, "call")]
+    if not output:
+        reason = f"its process ended with {status}"
+        return [pytest.TestReport(item.nodeid, item.location, {}, "failed", reason, "call")]
     read = item.config.hook.pytest_report_from_serializable
-    return [read(config=item.config, data=data) for data in json.loads(told)]
+    return [read(config=item.config, data=data) for data in json.loads(output)]
 
 
 def _in_the_child(item, writing):
-    """Never returns: what stands ready for other tests is the parent's to end."""
+    """Run the test, write its reports to the pipe, and exit. The parent tears down shared fixtures."""
     try:
         gc.disable()  # a test is short; collecting would copy all that was imported
-        os.fsync = lambda _: None  # no power fails here, and a disk takes its time
+        os.fsync = lambda _: None  # fsync is slow, and these tests have no power failures
         signal.setitimer(signal.ITIMER_REAL, LIMIT_S)
         clock.begin(SEED).most_steps = None
         edges.put_in_place(SEED)
@@ -55,13 +59,16 @@ def _in_the_child(item, writing):
 
 
 def on_real_servers(test):
-    """Alone: its subject is what the simulation has not, such as sockets, names or access lists."""
+    """Mark a test to run only on real servers.
+
+    Use it for what the simulation lacks, such as sockets, host names or ACLs.
+    """
     test.ensembles = ["real"]
     return test
 
 
 class Ensemble:
-    """In the place of three real servers."""
+    """The simulated replacement for an ensemble of three real servers."""
 
     def __init__(self):
         self.hosts = around().hosts

@@ -1,7 +1,7 @@
-"""Is the simulated ensemble true to ZooKeeper? The same programs on real servers, and the same answers.
+"""These tests check that the simulated ensemble gives the same results as real ZooKeeper servers.
 
-Sessions take turns and are brought up to date after each step, so each answer is determined. What the
-simulation may do besides (lag, lose, reorder) is not asked here.
+Sessions take turns and sync after each step, so each result is deterministic. The simulation's faults
+(lag, loss and reordering) are not tested here.
 """
 
 import itertools
@@ -64,7 +64,7 @@ _steps = st.one_of(
 
 @pytest.fixture(scope="module")
 def simulated():
-    """A process that lives in virtual time."""
+    """Yield a function that runs a program on simulated servers, in a subprocess with virtual time."""
     command = [sys.executable, "-W", "ignore", "-m", "tests.integration.programs"]
     environment = {**os.environ, "PYTHONHASHSEED": "0"}
     with subprocess.Popen(
@@ -81,7 +81,7 @@ def simulated():
 
 @pytest.fixture
 def same(ensemble, place, simulated):
-    """Plays a program on real servers and on simulated ones: what both say. Fails where they differ."""
+    """Return a function that runs a program on both ensembles, asserts equal results and returns them."""
     owner, roots = place.client(), itertools.count(1)
 
     def play(*program):
@@ -96,14 +96,16 @@ def same(ensemble, place, simulated):
             return client
 
         real = Run(connect).play(program)
-        for step, one, other in zip(program, real, simulated(program), strict=True):
-            assert other == one, f"{step}: the simulation says {other}, real servers {one}"
+        for step, real_result, simulated_result in zip(program, real, simulated(program), strict=True):
+            assert simulated_result == real_result, (
+                f"{step}: the simulation says {simulated_result}, real servers {real_result}"
+            )
         return real
 
     return play
 
 
-def test_random_programs_end_the_same(same):
+def test_random_programs_give_the_same_results(same):
     @settings(
         max_examples=PROGRAMS, derandomize=True, suppress_health_check=list(HealthCheck), print_blob=False
     )
@@ -115,20 +117,22 @@ def test_random_programs_end_the_same(same):
 
 
 def step(do, path="/", by=0, **more):
+    """Return one step of a program."""
     return {"by": by, "do": do, "path": path, **more}
 
 
 def answers(told):
+    """Return each step's result without its watch events."""
     return [answer for answer, _ in told]
 
 
 def fired(told, who):
-    """The events of one participant's watches, with the step that left the watch."""
+    """Return one participant's watch events, each with the number of the step that set the watch."""
     return [event for _, heard in told for event in heard.get(str(who), [])]
 
 
-def test_a_delete_looks_for_the_node_then_its_version_then_its_children(same):
-    told = same(
+def test_delete_checks_existence_then_version_then_children(same):
+    results = same(
         step("delete", "/a", version=7),
         step("create", "/a/b", makepath=True),
         step("delete", "/a", version=7),
@@ -136,22 +140,22 @@ def test_a_delete_looks_for_the_node_then_its_version_then_its_children(same):
         step("delete", "/a/b", version=0),
         step("delete", "/a", version=0),
     )
-    assert answers(told) == ["NoNodeError", "/a/b", "BadVersionError", "NotEmptyError", True, True]
+    assert answers(results) == ["NoNodeError", "/a/b", "BadVersionError", "NotEmptyError", True, True]
 
 
 def test_an_ephemeral_node_has_no_children(same):
-    told = same(
+    results = same(
         step("create", "/a", ephemeral=True),
         step("create", "/a/b", by=1),
         step("create", "/a/s-", by=1, sequence=True),
         step("create", "/a/b/c"),
     )
     refused = "NoChildrenForEphemeralsError"
-    assert answers(told)[1:] == [refused, refused, "NoNodeError"]
+    assert answers(results)[1:] == [refused, refused, "NoNodeError"]
 
 
-def test_sequence_numbers_count_what_was_ever_created(same):
-    told = same(
+def test_sequence_numbers_count_every_child_ever_created(same):
+    results = same(
         step("create", "/a/x", makepath=True),
         step("create", "/a/s-", sequence=True),
         step("delete", "/a/s-0000000001"),
@@ -162,11 +166,11 @@ def test_sequence_numbers_count_what_was_ever_created(same):
         step("get", "/a"),
     )
     failed = ["RolledBackError", "BadVersionError"]
-    assert answers(told)[4:7] == ["/a/s-0000000002", failed, "/a/s-0000000003"]
+    assert answers(results)[4:7] == ["/a/s-0000000002", failed, "/a/s-0000000003"]
 
 
 @pytest.mark.parametrize("look", ["exists", "get"])
-def test_a_look_at_a_missing_node_leaves_a_watch_if_it_asks_whether_it_exists(same, look):
+def test_only_exists_leaves_a_watch_on_a_missing_node(same, look):
     alone = [step(look, "/a", watch=True), step("create", "/a", by=1), step("set", "/a", by=1, data="x")]
     beside = [alone[0], step("exists", "/a", watch=True), *alone[1:]]
     created = ["CREATED", "/a"]
@@ -174,8 +178,8 @@ def test_a_look_at_a_missing_node_leaves_a_watch_if_it_asks_whether_it_exists(sa
     assert fired(same(*beside), 0) == [[*created, number] for number in ([0, 1] if look == "exists" else [1])]
 
 
-def test_a_deletion_tells_each_watch_once(same):
-    told = same(
+def test_deletion_fires_each_watch_once(same):
+    results = same(
         step("create", "/a"),
         step("get", "/a", by=1, watch=True),
         step("exists", "/a", by=1, watch=True),
@@ -184,13 +188,13 @@ def test_a_deletion_tells_each_watch_once(same):
         step("delete", "/a"),
         step("create", "/a"),
     )
-    assert sorted(fired(told, 1)) == [
+    assert sorted(fired(results, 1)) == [
         ["CHILD", "/", 4], ["DELETED", "/a", 1], ["DELETED", "/a", 2], ["DELETED", "/a", 3],
     ]  # fmt: skip
 
 
 @pytest.mark.parametrize("failing", range(4))
-def test_a_transaction_that_fails_says_where_and_changes_nothing(same, failing):
+def test_failed_transaction_reports_the_cause_and_changes_nothing(same, failing):
     parts = [
         step("create", "/b", ephemeral=True),
         step("set_data", "/a", data="y"),
@@ -199,18 +203,18 @@ def test_a_transaction_that_fails_says_where_and_changes_nothing(same, failing):
     ]
     parts[failing] = step("delete", "/nowhere")
     watching = [step("get", "/a", by=1, watch=True), step("get_children", "/", by=1, watch=True)]
-    told = same(
+    results = same(
         step("create", "/a"),
         *watching,
         step("transaction", parts=parts),
         step("get", "/a"),
-        # the failed one has its place in the order, but no node shows it
+        # The failed transaction uses up a zxid, but no znode shows it.
         step("set", "/a", data="z"),
     )
-    assert answers(told)[3] == [
+    assert answers(results)[3] == [
         *["RolledBackError"] * failing, "NoNodeError", *["RuntimeInconsistency"] * (3 - failing)
     ]  # fmt: skip
-    assert fired(told, 1) == [["CHANGED", "/a", 1]]
+    assert fired(results, 1) == [["CHANGED", "/a", 1]]
 
 
 def test_a_transaction_sees_its_own_changes(same):
@@ -222,17 +226,17 @@ def test_a_transaction_sees_its_own_changes(same):
         step("check", "/a", version=1),
         step("delete", "/a", version=1),
     ]
-    told = same(
+    results = same(
         step("get_children", "/", by=1, watch=True),
         step("exists", "/a", by=1, watch=True),
         step("transaction", parts=parts),
         step("get", "/", by=1),
     )
-    assert answers(told)[2][0:3] == ["/a", "/a/s-0000000000", True]
+    assert answers(results)[2][0:3] == ["/a", "/a/s-0000000000", True]
 
 
-def test_the_end_of_a_session_takes_its_ephemeral_nodes_and_tells_the_others(same):
-    told = same(
+def test_closing_a_session_deletes_its_ephemerals_and_fires_watches(same):
+    results = same(
         step("create", "/a"),
         step("create", "/a/b", by=1, ephemeral=True),
         step("create", "/a/s-", by=1, ephemeral=True, sequence=True),
@@ -243,10 +247,10 @@ def test_the_end_of_a_session_takes_its_ephemeral_nodes_and_tells_the_others(sam
         step("create", "/a/b", by=1, ephemeral=True),
         step("get", "/a/b"),
     )
-    assert sorted(fired(told, 0)) == [["CHILD", "/a", 4], ["DELETED", "/a/b", 3]]
+    assert sorted(fired(results, 0)) == [["CHILD", "/a", 4], ["DELETED", "/a/b", 3]]
 
 
-def test_what_a_session_may_not_do_is_refused_alike(same):
+def test_invalid_operations_fail_with_the_same_errors(same):
     same(
         step("set", "/", data="x", version=5),
         step("set", "/", data="x"),

@@ -1,4 +1,4 @@
-"""Who leads and who backs up, on three real servers: seats, epochs, and what fences them."""
+"""These tests check the election of primary and backup: seats (election znodes), epochs and fencing."""
 
 from functools import partial
 from unittest.mock import Mock, create_autospec
@@ -22,7 +22,7 @@ MADE = (*paths.ROOTS, paths.EPOCH)
 
 
 class Stander:
-    """A candidate that only notes which part it was given. Where a disk is full, it can't join."""
+    """A candidate that only records the roles that it is given. If ``is_full``, joining fails."""
 
     is_full = False
 
@@ -59,29 +59,32 @@ class Stander:
 
 
 class Stands:
+    """Creates the candidates of one test, and accesses ZooKeeper through a client of its own."""
+
     def __init__(self, place):
         self.place = place
         self.eyes = place.client()
 
     def stander(self, name, machine=""):
+        """Start a candidate, and return it once it has a seat."""
         stander = Stander(self.place, name, machine)
         eventually(lambda: stander.candidate.seat, what=f"{name} has a seat")
         return stander
 
     def leader(self):
-        """Of this name, "a"."""
+        """Start the candidate "a", and return it once it leads."""
         a = self.stander("a")
         eventually(lambda: a.part == "lead")
         return a
 
     def pair(self):
-        """A leader "a", and "b", which backs it up."""
+        """Start and return the leader "a" and its backup "b"."""
         a, b = self.stander("a"), self.stander("b")
         eventually(lambda: a.part == "lead" and b.part == "backup" and self.epoch().backup == "b")
         return a, b
 
     def who_led(self):
-        """A leader that has stopped, though its session lives; and the epoch that it leaves."""
+        """Return a stopped leader whose session is still alive, and the epoch that it left."""
         a = self.leader()
         a.candidate.stop()
         return a, self.epoch()
@@ -102,10 +105,11 @@ class Stands:
 
 @pytest.fixture
 def stands(place):
+    """Return the test's factory for candidates."""
     return Stands(place)
 
 
-def test_the_first_in_line_leads_and_the_next_backs_it_up_once_it_has_joined(stands):
+def test_first_candidate_leads_and_second_becomes_backup_after_joining(stands):
     a = stands.leader()
     assert a.before[0] == NO_EPOCH
     b = stands.stander("b")
@@ -118,7 +122,7 @@ def test_the_first_in_line_leads_and_the_next_backs_it_up_once_it_has_joined(sta
     assert (epoch.primary_seat, epoch.backup_seat) == (a.candidate.seat, b.candidate.seat)
 
 
-def test_a_backup_on_the_leaders_machine_goes_once_one_from_another_has_the_copies(stands, monkeypatch):
+def test_backup_on_leaders_machine_is_replaced_once_another_has_copied(stands, monkeypatch):
     a, b = stands.stander("a", "node-1"), stands.stander("b", "node-1")
     eventually(lambda: stands.epoch().backup == "b")
     before = stands.epoch()
@@ -133,7 +137,7 @@ def test_a_backup_on_the_leaders_machine_goes_once_one_from_another_has_the_copi
     eventually(lambda: stands.epoch().primary == "c" and stands.epoch().backup in ("a", "b"))
 
 
-def test_who_is_recorded_as_backup_takes_over_and_the_old_primary_stands_at_the_end(stands):
+def test_backup_takes_over_and_old_primary_rejoins_last(stands):
     a, b, c = (stands.stander(name) for name in "abc")
     eventually(lambda: stands.epoch().backup == "b")
     ended = stands.epoch()
@@ -145,8 +149,8 @@ def test_who_is_recorded_as_backup_takes_over_and_the_old_primary_stands_at_the_
     eventually(lambda: len(stands.seats()) == 3, what="the old primary has a seat again")
 
 
-def test_a_second_seat_of_one_session_is_given_up_and_blocks_nobody(stands):
-    """A create that nobody answered may be carried out after its candidate has taken another seat."""
+def test_second_seat_of_a_session_is_released_and_blocks_nobody(stands):
+    """A create that got no reply may be applied after its candidate has taken another seat."""
     a, b = stands.pair()
     prefix = f"{paths.ELECTION}/b~late~"
     late = zk.wait(b.client.create_async(prefix, b"", ephemeral=True, sequence=True), zk.Deadline(20))
@@ -158,7 +162,7 @@ def test_a_second_seat_of_one_session_is_given_up_and_blocks_nobody(stands):
 
 
 @pytest.mark.parametrize("changed", ["its own seat is gone", "the backup's seat is gone", "another leads"])
-def test_an_epoch_is_changed_only_while_all_is_as_it_was_seen(stands, changed):
+def test_epoch_change_fails_if_a_seat_or_the_epoch_has_changed(stands, changed):
     """kazoo silently opens a new session, and a deposed process would act on it."""
     a, seen = stands.who_led()
     wanted, backup_seat = seen.led_by("a", a.candidate.seat), None
@@ -175,7 +179,7 @@ def test_an_epoch_is_changed_only_while_all_is_as_it_was_seen(stands, changed):
 
 
 @pytest.mark.parametrize("said", [b"0", b"ready", b"\xff", b"", b"9" * 5000])
-def test_a_next_in_line_that_is_not_ready_for_this_epoch_is_not_recorded(stands, said):
+def test_candidate_not_ready_for_this_epoch_is_not_made_backup(stands, said):
     a = stands.leader()
     path = f"{paths.ELECTION}/b~by-hand~"
     seat = zk.wait(stands.eyes.create_async(path, b"", ephemeral=True, sequence=True), zk.Deadline(20))
@@ -188,8 +192,8 @@ def test_a_next_in_line_that_is_not_ready_for_this_epoch_is_not_recorded(stands,
     eventually(lambda: stands.epoch().backup == "b")
 
 
-def test_there_is_no_backup_before_the_primary_has_settled_everything(stands):
-    """Its ACK would count for what the primary hasn't on its own disk."""
+def test_no_backup_is_recorded_before_the_primary_has_recovered(stands):
+    """The backup's ACK would count for a payload that is not on the primary's own disk."""
     a = stands.leader()
     note, a._note = a._note, Mock(side_effect=InDoubt("some is undecided"))
     b = stands.stander("b")
@@ -199,7 +203,7 @@ def test_there_is_no_backup_before_the_primary_has_settled_everything(stands):
     eventually(lambda: stands.epoch().backup == "b")
 
 
-def test_a_seat_taken_by_a_create_that_nobody_answered_is_kept(stands):
+def test_seat_is_kept_when_the_reply_to_its_create_is_lost(stands):
     link = stands.place.link()
     client = stands.place.client(link, STEADY_SESSION_S)
     create_async = client.create_async
@@ -220,7 +224,7 @@ def test_a_seat_taken_by_a_create_that_nobody_answered_is_kept(stands):
     assert stands.seats() == [candidate.seat]
 
 
-def test_a_change_that_nobody_answered_is_found_at_the_next_look(stands):
+def test_epoch_change_with_a_lost_reply_is_found_on_the_next_check(stands):
     a, b = stands.pair()
     ended = stands.epoch()
     with when_sent(b.client, paths.EPOCH, partial(b.link.cut, requests=False)):
@@ -235,19 +239,19 @@ def test_a_change_that_nobody_answered_is_found_at_the_next_look(stands):
     assert stands.epoch().number == ended.number + 2, "raised once, then a backup was recorded"
 
 
-def test_a_candidate_that_hears_nothing_pauses_and_goes_on_while_its_session_lives(stands):
+def test_disconnected_leader_pauses_and_resumes_in_the_same_session(stands):
     a = stands.leader()
     seat, epoch = a.candidate.seat, stands.epoch()
     a.link.down()
     eventually(lambda: a.part == "pause")
-    prepare(stands.eyes, zk.Deadline(20))  # another comes: it changes nothing
+    prepare(stands.eyes, zk.Deadline(20))  # as a starting worker would: it changes nothing
     a.link.heal()
     eventually(lambda: a.part == "lead")
-    prepare(stands.eyes, zk.Deadline(20))  # as who comes later does: it changes nothing
+    prepare(stands.eyes, zk.Deadline(20))  # nor does a worker that starts later
     assert (a.candidate.seat, stands.epoch()) == (seat, epoch)
 
 
-def test_the_seat_of_a_lost_session_is_nobodys_until_the_line_is_looked_at(stands):
+def test_seat_is_cleared_on_session_loss_until_the_next_check(stands):
     a = stands.stander("a")
     seat = eventually(lambda: a.part == "lead" and a.candidate.seat)
     a.candidate._on_state(KazooState.LOST)
@@ -256,14 +260,14 @@ def test_the_seat_of_a_lost_session_is_nobodys_until_the_line_is_looked_at(stand
     eventually(lambda: a.candidate.seat == seat, what="the session lives after all, and so does its seat")
 
 
-def test_a_seat_that_somebody_removed_is_taken_again(stands):
+def test_deleted_seat_is_taken_again(stands):
     a, b = stands.pair()
     stands.delete(a.candidate.seat)
     eventually(lambda: b.part == "lead" and a.part == "backup")
     assert len(stands.seats()) == 2
 
 
-def test_a_change_that_can_never_succeed_does_not_make_it_spin(stands, monkeypatch):
+def test_missing_epoch_znode_causes_no_busy_loop(stands, monkeypatch):
     look = create_autospec(Candidate._look, side_effect=Candidate._look)
     monkeypatch.setattr(Candidate, "_look", look)
     zk.wait(stands.eyes.delete_async(paths.EPOCH), zk.Deadline(20))
@@ -271,16 +275,14 @@ def test_a_change_that_can_never_succeed_does_not_make_it_spin(stands, monkeypat
     eventlet.sleep(0.3)
     assert 0 < look.call_count < 10
     prepare(stands.eyes, zk.Deadline(20))
-    a.candidate._reconciler.wake()  # the next look, which comes by itself within seconds
+    a.candidate._reconciler.wake()  # outside tests, a periodic recheck does this within seconds
     eventually(lambda: a.part == "lead")
 
 
 @pytest.mark.whole
 @on_real_servers
-def test_with_a_login_a_stranger_changes_nothing_at_the_top_not_even_who_came_first(
-    place, monkeypatch, caplog
-):
-    stranger = place.client()  # all that is there was made without a login
+def test_zk_auth_protects_root_znodes_created_without_a_login(place, monkeypatch, caplog):
+    stranger = place.client()  # the existing znodes were created without a login
     monkeypatch.setenv("ZK_AUTH", "app:secret")
     ours = place.client()
     prepare(ours, zk.Deadline(20))
@@ -295,56 +297,58 @@ def test_with_a_login_a_stranger_changes_nothing_at_the_top_not_even_who_came_fi
         assert caplog.messages == []
 
         monkeypatch.setenv("ZK_AUTH", "another:secret")
-        prepare(place.client(), zk.Deadline(20))  # it may go on, and says what can't be mended
+        prepare(place.client(), zk.Deadline(20))  # continues, and logs what it can't fix
         assert caplog.messages[0] == "/ belongs to another login: only empty servers can be made safe"
     finally:
         for path in ("/", *MADE):
             ours.set_acls(path, OPEN_ACL_UNSAFE)
 
 
-def test_whoever_is_lost_there_is_never_more_than_one_leader_in_force(stands):
-    """Sessions end one after the other; every epoch has one primary, and numbers only grow."""
+def test_each_epoch_has_one_leader_while_sessions_expire(stands):
+    """Sessions expire one after another. Every epoch has one primary, and epoch numbers only grow."""
     standers = [stands.stander(name) for name in "abc"]
     seen = {}
     for round_ in range(5):
         epoch = eventually(lambda: (found := stands.epoch()).backup and found)
-        in_force = [each.name for each in standers if each.leading and each.leading.number == epoch.number]
+        in_force = [
+            stander.name for stander in standers if stander.leading and stander.leading.number == epoch.number
+        ]
         assert in_force in ([], [epoch.primary])
         assert seen.setdefault(epoch.number, (epoch.primary, epoch.backup)) == (epoch.primary, epoch.backup)
         assert epoch.number == max(seen)
         lost = epoch.primary if round_ % 2 else epoch.backup
-        expire(next(each.client for each in standers if each.name == lost), stands.place.hosts)
+        expire(next(stander.client for stander in standers if stander.name == lost), stands.place.hosts)
         eventually(lambda: stands.epoch().number > max(seen))
-    eventually(lambda: sorted(each.part for each in standers) == ["backup", "lead", "stand by"])
+    eventually(lambda: sorted(stander.part for stander in standers) == ["backup", "lead", "stand by"])
 
 
 @pytest.mark.parametrize("name", ["0", "junk", "z~forged~0000000000", "a~forged~0000000000"])
-def test_a_seat_that_nobody_holds_blocks_nobody(stands, name):
+def test_seat_without_a_session_blocks_nobody(stands, name):
     zk.wait(stands.eyes.create_async(f"{paths.ELECTION}/{name}", b""), zk.Deadline(20))
     assert stands.pair()
 
 
 @pytest.mark.parametrize("deleted", ["the line", "the epoch", "the epoch, and put back as it was"])
-def test_what_was_deleted_is_made_again_with_an_epoch_above_all_that_there_was(stands, deleted):
-    """A primary that has heard of nothing checks its old version, which never comes again."""
+def test_deleted_election_state_is_recreated_with_a_higher_epoch(stands, deleted):
+    """A primary that missed the deletion checks its old znode version, which must never recur."""
     for name in "abc":
         stands.stander(name)
     eventually(lambda: stands.epoch().backup is not None)
     ended = stands.epoch()
-    harm = stands.eyes.transaction()
+    transaction = stands.eyes.transaction()
     if deleted == "the line":
         for seat in stands.seats():
-            harm.delete(f"{paths.ELECTION}/{seat}")
-        harm.delete(paths.ELECTION)
+            transaction.delete(f"{paths.ELECTION}/{seat}")
+        transaction.delete(paths.ELECTION)
     else:
-        harm.delete(paths.EPOCH)
+        transaction.delete(paths.EPOCH)
     if deleted == "the epoch, and put back as it was":
-        harm.create(paths.EPOCH, ended.to_bytes())  # with a number above the count of its changes
-    zk.commit(harm, zk.Deadline(20))  # at once: who has lost a seat takes another
+        transaction.create(paths.EPOCH, ended.to_bytes())  # its number is above the new znode's version
+    zk.commit(transaction, zk.Deadline(20))  # atomically: a candidate that loses its seat takes another
 
     def goes_on():
-        there = zk.wait(stands.eyes.exists_async(paths.EPOCH), zk.Deadline(20))
-        if there is None or there.version == 0:
+        stat = zk.wait(stands.eyes.exists_async(paths.EPOCH), zk.Deadline(20))
+        if stat is None or stat.version == 0:
             return False
         return stands.epoch().number > ended.number and stands.epoch().backup
 
@@ -353,9 +357,9 @@ def test_what_was_deleted_is_made_again_with_an_epoch_above_all_that_there_was(s
 
 
 @pytest.mark.parametrize("forged", [b"", b"[" * 200_000, b'{"number":4611686018427387903}'])
-def test_a_forged_epoch_is_followed_by_one_above_all_that_there_was(stands, forged):
+def test_forged_epoch_is_replaced_by_one_above_all_real_epochs(stands, forged):
     a, b = stands.pair()
-    sound = stands.epoch()
+    valid_epoch = stands.epoch()
     stands.write(paths.EPOCH, forged)
-    eventually(lambda: a.leading and a.leading.number > sound.number and b.part == "backup")
+    eventually(lambda: a.leading and a.leading.number > valid_epoch.number and b.part == "backup")
     assert stands.epoch().primary == "a"

@@ -1,4 +1,4 @@
-"""The configuration: what it promises, each with the fault that would break it."""
+"""These tests check each guarantee of the eventually consistent configuration under faults."""
 
 import json
 import time
@@ -40,20 +40,23 @@ pytestmark = pytest.mark.usefixtures("no_trouble")
 
 
 def replica(place, name="replica-1", link=None, **options):
+    """Start and return a configuration replica with its own session."""
     return place.started(ConfigReplica(place.client(link), name, **options))
 
 
 def seen(one, key):
+    """Return the replica's current value for this key, or None."""
     return (one.copy.value or {}).get(key)
 
 
 def stored(client):
+    """Return the configuration that is in ZooKeeper, and its stat."""
     data, stat = zk.wait(synced(client).get_async(paths.CONFIG), zk.Deadline(20))
     return json.loads(data), stat
 
 
 def announced(client, name="replica-1"):
-    """(the version that a replica says it has applied, the session that says so)"""
+    """Return the version that a replica has announced and the announcing session, or None."""
     found = zk.get(synced(client), paths.node(name), zk.Deadline(20))
     return (json.loads(found[0])["config_version"], found[1].ephemeralOwner) if found else None
 
@@ -63,7 +66,7 @@ def eventually_holds(one, copy):
 
 
 def publish_until_held(one, client, change):
-    """What is published, once the copy holds it."""
+    """Publish a change, wait until the replica has applied it, and return what was published."""
     published = publish(client, change)
     eventually_holds(one, published)
     return published
@@ -74,11 +77,12 @@ def eventually_announces(client, name, expected):
 
 
 def stat(mzxid):
+    """Return a fake stat that has only an mzxid."""
     return SimpleNamespace(mzxid=mzxid)
 
 
 def noting(client, *names):
-    """Which of these methods of a client are called from now on, in their order."""
+    """Return a list that records the client's calls of these methods from now on, in order."""
     noted = Mock(wraps=SimpleNamespace(**{name: getattr(client, name) for name in names}))
     for name in names:
         setattr(client, name, getattr(noted, name))
@@ -86,7 +90,7 @@ def noting(client, *names):
 
 
 def cut_before_a_write(monkeypatch, publisher, link, *, requests):
-    """The next write of the publisher goes into a link that has just been cut."""
+    """Cut the link just before the publisher's next write."""
     write = eventual._write
 
     def write_into_a_cut_link(*arguments):
@@ -98,220 +102,220 @@ def cut_before_a_write(monkeypatch, publisher, link, *, requests):
     monkeypatch.setattr(eventual, "_write", write_into_a_cut_link)
 
 
-# --- a copy follows -------------------------------------------------------------------------------------
+# --- a replica follows ----------------------------------------------------------------------------------
 
 
-def test_a_copy_holds_what_is_there_when_it_starts_and_every_change_after(place):
+def test_replica_applies_the_initial_config_and_every_change(place):
     client, applied = place.client(), list[Copy]()
     first = publish(client, {"chunk_size": 7})
-    one = replica(place, refresh_s=NEVER_S, on_apply=applied.append)
-    assert one.copy == first  # start() returns with it
+    subscriber = replica(place, refresh_s=NEVER_S, on_apply=applied.append)
+    assert subscriber.copy == first  # start() returns with it
     for size in (8, 9):
-        publish_until_held(one, client, {"chunk_size": size})
+        publish_until_held(subscriber, client, {"chunk_size": size})
     assert [copy.mzxid for copy in applied] == sorted({copy.mzxid for copy in applied})
-    assert one.applied_at <= time.monotonic()
+    assert subscriber.applied_at <= time.monotonic()
 
 
-def test_a_copy_that_starts_before_the_configuration_finds_it_when_it_comes(place):
-    one = replica(place, refresh_s=NEVER_S)
-    assert one.copy == Copy(-1, None)
+def test_replica_started_before_the_config_exists_picks_it_up(place):
+    subscriber = replica(place, refresh_s=NEVER_S)
+    assert subscriber.copy == Copy(-1, None)
     asked_at = time.monotonic()
-    one.refresh()
-    assert one.silent_s <= time.monotonic() - asked_at, "that there is nothing is an answer"
+    subscriber.refresh()
+    assert subscriber.silent_s <= time.monotonic() - asked_at, "that there is nothing is an answer"
     publish(place.client(), {"x": 1})
-    eventually(lambda: one.copy.value == {**INITIAL, "x": 1})
+    eventually(lambda: subscriber.copy.value == {**INITIAL, "x": 1})
 
 
-def test_a_copy_never_goes_back_whatever_it_hears(place):
+def test_replica_never_applies_an_older_version(place):
     applied = list[Copy]()
-    one = replica(place, refresh_s=NEVER_S, on_apply=applied.append)
-    now = publish_until_held(one, place.client(), {"chunk_size": 5})
+    subscriber = replica(place, refresh_s=NEVER_S, on_apply=applied.append)
+    now = publish_until_held(subscriber, place.client(), {"chunk_size": 5})
     for mzxid in (now.mzxid - 1, now.mzxid, 1):
-        one.hear(encoded({"chunk_size": 4}), stat(mzxid))
-        assert one.copy == now
-    one.hear(b"[]", stat(now.mzxid))
-    one.hear(None, None)
-    assert (one.copy, applied, one.rejected) == (now, [now], None)
+        subscriber.hear(encoded({"chunk_size": 4}), stat(mzxid))
+        assert subscriber.copy == now
+    subscriber.hear(b"[]", stat(now.mzxid))
+    subscriber.hear(None, None)
+    assert (subscriber.copy, applied, subscriber.rejected) == (now, [now], None)
 
 
-def test_a_copy_asks_for_what_is_current_before_it_reads_for_the_first_time(place, client):
+def test_replica_syncs_before_its_first_read(place, client):
     """A session that has just begun may be on a follower that lags."""
     calls = noting(client, "sync_async", "get")
     place.started(ConfigReplica(client, "replica-1", refresh_s=NEVER_S))
     assert [name for name, _, _ in calls[:2]] == ["sync_async", "get"]
 
 
-def test_a_stopped_copy_applies_and_announces_nothing_more(place):
+def test_stopped_replica_applies_and_announces_nothing(place):
     client, applied = place.client(), list[Copy]()
-    one = replica(place, refresh_s=SOON_S, on_apply=applied.append)
-    publish_until_held(one, client, {"chunk_size": 5})
-    eventually_announces(client, "replica-1", (one.copy.mzxid, zk.session_id(one._client)))
-    one.stop()
-    one.stop()
-    held, calls = one.copy, len(applied)
+    subscriber = replica(place, refresh_s=SOON_S, on_apply=applied.append)
+    publish_until_held(subscriber, client, {"chunk_size": 5})
+    eventually_announces(client, "replica-1", (subscriber.copy.mzxid, zk.session_id(subscriber._client)))
+    subscriber.stop()
+    subscriber.stop()
+    held, calls = subscriber.copy, len(applied)
     publish(client, {"chunk_size": 6})
-    eventually(lambda: not one._client.state_listeners, what="nobody listens any more")
+    eventually(lambda: not subscriber._client.state_listeners, what="nobody listens any more")
     eventlet.sleep(5 * SOON_S)
-    assert (one.copy, len(applied)) == (held, calls)
-    assert announced(client, "replica-1") == (held.mzxid, zk.session_id(one._client))
+    assert (subscriber.copy, len(applied)) == (held, calls)
+    assert announced(client, "replica-1") == (held.mzxid, zk.session_id(subscriber._client))
 
 
 @pytest.mark.parametrize("error", [ValueError("no"), TypeError("no")], ids=repr)
-def test_an_observer_that_raises_costs_the_copy_nothing(place, error, client, caplog):
+def test_on_apply_error_does_not_stop_the_replica(place, error, client, caplog):
     def burst(copy):
         raise error
 
     first = publish(client, {"chunk_size": 4})
-    one = replica(place, refresh_s=SOON_S, on_apply=burst)
-    assert one.copy == first
+    subscriber = replica(place, refresh_s=SOON_S, on_apply=burst)
+    assert subscriber.copy == first
     for size in (5, 6):
-        published = publish_until_held(one, client, {"chunk_size": size})
-        eventually_announces(client, "replica-1", (published.mzxid, zk.session_id(one._client)))
+        published = publish_until_held(subscriber, client, {"chunk_size": size})
+        eventually_announces(client, "replica-1", (published.mzxid, zk.session_id(subscriber._client)))
     caplog.clear()
 
 
-def test_starting_behind_a_cut_link_takes_no_longer_than_it_may(place, monkeypatch, link):
-    one = ConfigReplica(place.client(link), "replica-1", refresh_s=NEVER_S)
+def test_start_behind_a_cut_link_returns_in_time(place, monkeypatch, link):
+    subscriber = ConfigReplica(place.client(link), "replica-1", refresh_s=NEVER_S)
     published = publish(place.client(), {"chunk_size": 5})
     with cut(link):
         monkeypatch.setattr(zk, "STEP_S", 0.2)
         began = time.monotonic()
-        place.started(one)
+        place.started(subscriber)
         assert time.monotonic() - began < 60
-        assert one.copy == Copy()
+        assert subscriber.copy == Copy()
         monkeypatch.undo()
-    eventually_holds(one, published)
+    eventually_holds(subscriber, published)
 
 
-# --- what is no configuration ---------------------------------------------------------------------------
+# --- invalid configurations -----------------------------------------------------------------------------
 
 
-def test_what_is_invalid_is_reported_once_and_the_last_good_one_kept(place, client, caplog):
-    one = replica(place, refresh_s=NEVER_S)
+def test_invalid_config_is_logged_once_and_the_last_good_one_is_kept(place, client, caplog):
+    subscriber = replica(place, refresh_s=NEVER_S)
     for data in (b"", b"{", b"[]", b'{"chunk_size": 0}', b'{"chunk_size": "9"}', b"\xff", b"{}"):
-        good = publish_until_held(one, client, {"chunk_size": 5})
-        assert one.rejected is None
+        good = publish_until_held(subscriber, client, {"chunk_size": 5})
+        assert subscriber.rejected is None
         overwrite(client, data)
-        eventually(lambda: one.rejected)
-        assert str(one.rejected).startswith("no valid configuration: ")
-        one.refresh()
-        assert one.copy == good
+        eventually(lambda: subscriber.rejected)
+        assert str(subscriber.rejected).startswith("no valid configuration: ")
+        subscriber.refresh()
+        assert subscriber.copy == good
     assert caplog.text.count("keeping the last good one") == 7
 
 
 @pytest.mark.whole
 @on_real_servers
-def test_a_configuration_that_may_not_be_read_keeps_no_copy_from_starting(place, client, caplog):
+def test_replica_starts_although_an_acl_denies_reading_the_config(place, client, caplog):
     published = publish(client, {"chunk_size": 5})
     client.add_auth("digest", "teacher:secret")
     client.set_acls(paths.CONFIG, [make_digest_acl("teacher", "secret", all=True)])
-    one = replica(place, refresh_s=SOON_S)
-    assert (one.copy, one.rejected) == (Copy(), "an access list keeps us out")
+    subscriber = replica(place, refresh_s=SOON_S)
+    assert (subscriber.copy, subscriber.rejected) == (Copy(), "an access list keeps us out")
     client.set_acls(paths.CONFIG, OPEN_ACL_UNSAFE)
-    eventually_holds(one, published)
-    assert one.rejected is None
+    eventually_holds(subscriber, published)
+    assert subscriber.rejected is None
     caplog.clear()
 
 
-def test_code_in_the_znode_stays_text_in_every_copy(place, tmp_path, client):
+def test_code_in_the_config_is_never_executed(place, tmp_path, client):
     witness = tmp_path / "pwned"
     code = f"__import__('pathlib').Path({str(witness)!r}).touch()"
     copies = [replica(place, f"replica-{number}", refresh_s=SOON_S) for number in (1, 2)]
     good = publish(client, {"chunk_size": 5})
-    for one in copies:
-        eventually_holds(one, good)
+    for subscriber in copies:
+        eventually_holds(subscriber, good)
     overwrite(client, code.encode())
-    eventually(lambda: all(one.rejected for one in copies))
-    assert [one.copy for one in copies] == [good, good]
+    eventually(lambda: all(subscriber.rejected for subscriber in copies))
+    assert [subscriber.copy for subscriber in copies] == [good, good]
     publish(client, {"chunk_size": 6, "x": code})
-    eventually(lambda: all(seen(one, "x") == code for one in copies))
+    eventually(lambda: all(seen(subscriber, "x") == code for subscriber in copies))
     assert not witness.exists()
 
 
 # --- a missed watch never matters -----------------------------------------------------------------------
 
 
-def test_without_any_watch_the_slow_timer_finds_a_change(place, monkeypatch):
+def test_periodic_refresh_finds_a_change_without_a_watch(place, monkeypatch):
     monkeypatch.setattr(eventual, "DataWatch", lambda client, path, func: None)
-    one = replica(place, refresh_s=SOON_S)
-    publish_until_held(one, place.client(), {"chunk_size": 5})
+    subscriber = replica(place, refresh_s=SOON_S)
+    publish_until_held(subscriber, place.client(), {"chunk_size": 5})
 
 
-def test_without_any_watch_a_reconnect_finds_a_change(place, monkeypatch, link):
+def test_reconnect_finds_a_change_without_a_watch(place, monkeypatch, link):
     monkeypatch.setattr(eventual, "DataWatch", lambda client, path, func: None)
-    one = replica(place, link=link, refresh_s=NEVER_S)
+    subscriber = replica(place, link=link, refresh_s=NEVER_S)
     link.down()
-    eventually(lambda: not one._client.connected)
+    eventually(lambda: not subscriber._client.connected)
     published = publish(place.client(), {"chunk_size": 5})
-    place.all_servers_know()  # a reconnect is one look
+    place.all_servers_know()  # a reconnect triggers only one read
     link.heal()
-    eventually_holds(one, published)
+    eventually_holds(subscriber, published)
 
 
 @pytest.mark.parametrize("expired", [False, True], ids=["same session", "new session"])
 def test_a_change_made_while_cut_off_is_found_by_the_watch_alone(place, monkeypatch, expired, link, client):
     monkeypatch.setattr(ConfigReplica, "refresh", lambda self: None)
     publish(client, {"chunk_size": 4})
-    one = replica(place, link=link, refresh_s=NEVER_S)
+    subscriber = replica(place, link=link, refresh_s=NEVER_S)
     eventually(lambda: announced(client))
     with cut(link):
         published = publish(client, {"chunk_size": 5})
         if expired:
             eventually(lambda: not announced(client))
-    eventually_holds(one, published)
+    eventually_holds(subscriber, published)
 
 
-def test_the_safety_net_survives_a_configuration_that_vanishes(place, client):
-    one = replica(place, refresh_s=SOON_S)
-    held = publish_until_held(one, client, {"chunk_size": 5})
+def test_refresh_survives_a_deleted_config(place, client):
+    subscriber = replica(place, refresh_s=SOON_S)
+    held = publish_until_held(subscriber, client, {"chunk_size": 5})
     zk.wait(client.delete_async(paths.CONFIG), zk.Deadline(20))
     eventlet.sleep(5 * SOON_S)
-    assert one.copy == held
-    # And between the two reads of one refresh.
-    old, client_of_one = SimpleNamespace(get=lambda timeout: (b"", stat(held.mzxid - 1))), one._client
-    answers, get = [old], client_of_one.get_async
-    client_of_one.get_async = lambda *given, **more: answers.pop() if answers else get(*given, **more)
-    one.refresh()
-    assert (one.copy, one.resets) == (held, 0)
-    publish_until_held(one, client, {"chunk_size": 6})
+    assert subscriber.copy == held
+    # The configuration may also vanish between the two reads of one refresh.
+    old, replica_client = SimpleNamespace(get=lambda timeout: (b"", stat(held.mzxid - 1))), subscriber._client
+    replies, get = [old], replica_client.get_async
+    replica_client.get_async = lambda *given, **more: replies.pop() if replies else get(*given, **more)
+    subscriber.refresh()
+    assert (subscriber.copy, subscriber.resets) == (held, 0)
+    publish_until_held(subscriber, client, {"chunk_size": 6})
 
 
 # --- stale, and saying so -------------------------------------------------------------------------------
 
 
-def test_a_copy_that_is_cut_off_serves_what_it_has_and_says_since_when_it_has_heard_nothing(place):
+def test_cut_off_replica_serves_stale_data_and_reports_its_silence(place):
     link, client = place.link(), place.client()
-    one = replica(place, link=link, refresh_s=SOON_S)
-    held = publish_until_held(one, client, {"chunk_size": 5})
+    subscriber = replica(place, link=link, refresh_s=SOON_S)
+    held = publish_until_held(subscriber, client, {"chunk_size": 5})
     with cut(link):
         eventlet.sleep(SOON_S)  # what had passed the link before the cut
         last = time.monotonic()
         publish(client, {"chunk_size": 6})
-        # From the last answer on, not from SUSPENDED, which comes later; nor is an expiry an answer.
-        for lost in (lambda: not one._client.connected, lambda: announced(client) is None):
+        # Silence counts from the last reply, not from the later SUSPENDED event. An expiry is no reply.
+        for lost in (lambda: not subscriber._client.connected, lambda: announced(client) is None):
             eventually(lost)
             at_least_s = time.monotonic() - last
-            assert one.silent_s >= at_least_s
-            assert one.copy == held
-    eventually(lambda: seen(one, "chunk_size") == 6)
-    eventually(lambda: one.silent_s < time.monotonic() - last)
+            assert subscriber.silent_s >= at_least_s
+            assert subscriber.copy == held
+    eventually(lambda: seen(subscriber, "chunk_size") == 6)
+    eventually(lambda: subscriber.silent_s < time.monotonic() - last)
 
 
 # --- who has applied what -------------------------------------------------------------------------------
 
 
-def test_a_copy_announces_its_version_again_after_its_session_has_expired(place, link, client):
-    one = replica(place, link=link, refresh_s=NEVER_S)
+def test_replica_announces_its_version_again_after_session_expiry(place, link, client):
+    subscriber = replica(place, link=link, refresh_s=NEVER_S)
     version = publish(client, {"chunk_size": 5}).mzxid
     former = eventually(lambda: (found := announced(client)) and found[0] == version and found)
     with cut(link):
         eventually(lambda: announced(client) is None)
     again = eventually(lambda: announced(client))
-    assert again == (version, zk.session_id(one._client))
+    assert again == (version, zk.session_id(subscriber._client))
     assert again[1] != former[1]
 
 
-def test_an_announcement_that_nobody_answered_is_made_again_at_the_next_refresh(place, monkeypatch, client):
+def test_unanswered_announcement_is_retried_at_the_next_refresh(place, monkeypatch, client):
     failures = 3
 
     def unanswered(*arguments):
@@ -322,12 +326,12 @@ def test_an_announcement_that_nobody_answered_is_made_again_at_the_next_refresh(
         put_ephemeral(*arguments)
 
     monkeypatch.setattr(announcement, "put_ephemeral", unanswered)
-    one = replica(place, refresh_s=SOON_S)
+    subscriber = replica(place, refresh_s=SOON_S)
     published = publish(client, {"chunk_size": 5})
-    eventually(lambda: announced(client) == (published.mzxid, zk.session_id(one._client)))
+    eventually(lambda: announced(client) == (published.mzxid, zk.session_id(subscriber._client)))
 
 
-def test_a_burst_of_changes_is_announced_with_few_writes_and_the_last_one_counts(place, monkeypatch):
+def test_burst_of_changes_is_coalesced_into_few_announcements(place, monkeypatch):
     announcements = []
     burst_is_over = eventlet.event.Event()
 
@@ -336,17 +340,17 @@ def test_a_burst_of_changes_is_announced_with_few_writes_and_the_last_one_counts
         burst_is_over.wait()
 
     monkeypatch.setattr(announcement, "put_ephemeral", held_up)
-    one = replica(place, refresh_s=NEVER_S)
+    subscriber = replica(place, refresh_s=NEVER_S)
     eventually(lambda: announcements, what="the first announcement is under way")
     for mzxid in range(1, 51):
-        one.hear(encoded({"chunk_size": mzxid}), stat(mzxid))
+        subscriber.hear(encoded({"chunk_size": mzxid}), stat(mzxid))
         eventlet.sleep(0.001)
     burst_is_over.send()
     eventually(lambda: announcements[-1] == b'{"config_version":50}')
     assert len(announcements) == 2
 
 
-def test_what_a_former_session_has_left_is_taken_over(place):
+def test_put_ephemeral_takes_over_a_former_sessions_znode(place):
     former, present = place.client(), place.client()
     put_ephemeral(former, paths.node("x"), b"old")
     put_ephemeral(present, paths.node("x"), b"new")
@@ -357,30 +361,30 @@ def test_what_a_former_session_has_left_is_taken_over(place):
     assert (data, again.czxid) == (b"newer", found.czxid)  # our own is kept
 
 
-def test_a_copy_that_outlives_its_run_makes_nothing_anew_and_goes_on(place, client):
-    one = replica(place, refresh_s=SOON_S)
+def test_replica_does_not_recreate_a_removed_root_and_keeps_running(place, client):
+    subscriber = replica(place, refresh_s=SOON_S)
     published = publish(client, {"chunk_size": 5})
-    eventually_announces(client, "replica-1", (published.mzxid, zk.session_id(one._client)))
+    eventually_announces(client, "replica-1", (published.mzxid, zk.session_id(subscriber._client)))
     remove(client, paths.NODES, zk.Deadline(20))
-    publish_until_held(one, client, {"chunk_size": 6})
+    publish_until_held(subscriber, client, {"chunk_size": 6})
     eventlet.sleep(3 * SOON_S)
     assert not zk.wait(client.exists_async(paths.NODES), zk.Deadline(20))
     zk.ensure(client, (paths.NODES,), zk.Deadline(20))
-    eventually_announces(client, "replica-1", (one.copy.mzxid, zk.session_id(one._client)))
+    eventually_announces(client, "replica-1", (subscriber.copy.mzxid, zk.session_id(subscriber._client)))
 
 
 @pytest.mark.parametrize("vanishes", ["before it is set", "before it is deleted"])
-def test_a_former_sessions_znode_that_vanishes_meanwhile_is_made_anew(vanishes):
+def test_put_ephemeral_creates_a_znode_that_vanishes_meanwhile(vanishes):
     gone, client = vanishes == "before it is set", Mock(client_id=(7, b""))
     client.set_async.return_value.get.side_effect = [NoNodeError() if gone else Mock(ephemeralOwner=6)]
     client.delete_async.return_value.get.side_effect = [NoNodeError()]
     client.create_async.return_value.get.side_effect = [NodeExistsError() if gone else ("/x", stat(9))]
     assert put_ephemeral(client, "/x", b"") == (-1 if gone else 9)
-    done = [name.removesuffix("_async") for name, _, _ in client.method_calls]
-    assert done == (["set", "create"] if gone else ["set", "delete", "create"])
+    calls = [name.removesuffix("_async") for name, _, _ in client.method_calls]
+    assert calls == (["set", "create"] if gone else ["set", "delete", "create"])
 
 
-def test_the_current_version_is_what_every_copy_will_hold(place, client):
+def test_current_zxid_syncs_and_returns_the_latest_version(place, client):
     assert current_zxid(client) == -1
     published = publish(client, {"chunk_size": 5})
     other = place.client()
@@ -392,7 +396,7 @@ def test_the_current_version_is_what_every_copy_will_hold(place, client):
 # --- publishing -----------------------------------------------------------------------------------------
 
 
-def test_publishing_returns_what_is_written_and_its_version(client):
+def test_publish_returns_the_written_value_and_its_version(client):
     published = publish(client, {"x": 1})
     value, found = stored(client)
     assert (published.value, published.mzxid) == (value, found.mzxid)
@@ -400,7 +404,7 @@ def test_publishing_returns_what_is_written_and_its_version(client):
     assert publish(client, {"x": 2}).mzxid == stored(client)[1].mzxid > published.mzxid
 
 
-def test_the_first_configuration_comes_where_there_is_none_and_replaces_nothing(place, client):
+def test_publish_first_creates_the_config_but_never_replaces_it(place, client):
     publish_first(client, zk.Deadline(20))
     assert publish(client, {"reducers": 3}).value == {**INITIAL, "reducers": 3}
     published = publish(client, {"chunk_size": 2048})
@@ -417,7 +421,7 @@ def test_nothing_is_written_when_the_result_would_be_invalid_or_too_large(client
     assert stored(client)[1].mzxid == before.mzxid
 
 
-def test_a_configuration_that_vanishes_under_a_publisher_is_made_anew(place, monkeypatch):
+def test_publish_recreates_a_config_that_is_deleted_meanwhile(place, monkeypatch):
     client, write = place.client(), eventual._write
     publish(client, {"x": 0})
 
@@ -431,7 +435,7 @@ def test_a_configuration_that_vanishes_under_a_publisher_is_made_anew(place, mon
     assert stored(client)[0] == {**INITIAL, "x": 1}
 
 
-def test_two_publishers_at_once_lose_nothing(place, watching):
+def test_concurrent_publishers_lose_no_update(place, watching):
     rounds, publishers = 25, 3
 
     def work(client, number):
@@ -451,7 +455,7 @@ def test_two_publishers_at_once_lose_nothing(place, watching):
     "patience", ["short", "until the connection is given up", "until the session is over"]
 )
 @pytest.mark.parametrize("requests", [False, True], ids=["answer cut", "both cut"])
-def test_a_publisher_that_is_cut_off_in_the_middle_publishes_once(place, monkeypatch, patience, requests):
+def test_publisher_cut_off_during_its_write_publishes_exactly_once(place, monkeypatch, patience, requests):
     link, watching, applied = place.link(), place.client(), list[Any]()
     publisher = place.client(link)
     publish(watching, {"x": 0})
@@ -484,11 +488,11 @@ def test_a_publisher_that_is_cut_off_in_the_middle_publishes_once(place, monkeyp
     assert sorted(set(applied)) == [0, 1]
 
 
-def test_a_publisher_that_hears_nothing_is_in_doubt_although_it_has_happened(place, monkeypatch):
+def test_publish_with_a_lost_reply_is_in_doubt_although_applied(place, monkeypatch):
     link, watching = place.link(), place.client()
     publisher = place.client(link, STEADY_SESSION_S)  # it must not be lost before the write is sent
     publish(watching, {"x": 0})
-    place.all_servers_know()  # else the write replaces a version that is no more, and never happens
+    place.all_servers_know()  # otherwise the write expects an outdated version and fails
     cut_before_a_write(monkeypatch, publisher, link, requests=False)
     try:
         with pytest.raises(InDoubt) as doubt:
@@ -500,7 +504,7 @@ def test_a_publisher_that_hears_nothing_is_in_doubt_although_it_has_happened(pla
         link.heal()
 
 
-def test_a_publisher_that_could_send_nothing_is_refused_and_it_never_happens(place, link, watching):
+def test_publish_that_sent_no_write_is_refused_and_never_applied(place, link, watching):
     publisher = place.client(link, STEADY_SESSION_S)
     before = publish(watching, {"x": 0})
     with cut(link), pytest.raises(Refused, match="not published"):
@@ -510,26 +514,26 @@ def test_a_publisher_that_could_send_nothing_is_refused_and_it_never_happens(pla
     assert stored(watching)[1].mzxid == before.mzxid
 
 
-# --- a store that has lost its history ------------------------------------------------------------------
+# --- an ensemble that has lost its history --------------------------------------------------------------
 
 
-def test_a_store_that_is_behind_even_after_a_sync_was_reset_so_its_value_is_adopted(place, client):
-    """As if this copy came from a store with a longer history than this one has."""
-    one = replica(place, refresh_s=NEVER_S)
-    published = publish_until_held(one, client, {"chunk_size": 5})
-    one.copy = Copy(2**60, {"chunk_size": 77})
-    one.refresh()
-    assert (one.copy, one.resets) == (published, 1)
-    one.refresh()
-    assert one.resets == 1
-    publish_until_held(one, client, {"chunk_size": 6})
+def test_replica_adopts_the_value_of_a_reset_ensemble(place, client):
+    """The ensemble is behind even after a sync, as if the replica came from one with a longer history."""
+    subscriber = replica(place, refresh_s=NEVER_S)
+    published = publish_until_held(subscriber, client, {"chunk_size": 5})
+    subscriber.copy = Copy(2**60, {"chunk_size": 77})
+    subscriber.refresh()
+    assert (subscriber.copy, subscriber.resets) == (published, 1)
+    subscriber.refresh()
+    assert subscriber.resets == 1
+    publish_until_held(subscriber, client, {"chunk_size": 6})
 
 
-def test_a_follower_that_only_lags_is_no_reset(place):
-    """A get that answers with the past until a sync has been done, as a lagging follower does."""
+def test_lagging_follower_is_not_mistaken_for_a_reset(place):
+    """The fake get returns an old value until a sync is done, as a lagging follower does."""
     published = publish(place.client(), {"chunk_size": 5})
-    one = replica(place, refresh_s=NEVER_S)
-    real, syncs = one._client, list[str]()
+    subscriber = replica(place, refresh_s=NEVER_S)
+    real, syncs = subscriber._client, list[str]()
 
     def get(path, watch=None):
         if syncs:
@@ -540,38 +544,38 @@ def test_a_follower_that_only_lags_is_no_reset(place):
         syncs.append(path)
         return real.sync_async(path)
 
-    one._client = SimpleNamespace(get_async=get, sync_async=sync, connected=True)
+    subscriber._client = SimpleNamespace(get_async=get, sync_async=sync, connected=True)
     try:
-        one.refresh()
+        subscriber.refresh()
     finally:
-        one._client = real
+        subscriber._client = real
     assert syncs
-    assert (one.copy, one.resets) == (published, 0)
+    assert (subscriber.copy, subscriber.resets) == (published, 0)
 
 
-def test_what_a_watch_brings_during_a_refresh_is_no_reset(place):
-    """The answer is older than what was heard after the question was sent: not older than what was known."""
-    one = replica(place, refresh_s=NEVER_S)
-    one._refreshing.stop()
-    one.hear(encoded({"chunk_size": 5}), stat(2**60))
-    answers = iter([stat(2**60 - 1), stat(2**60)])
+def test_watch_event_during_a_refresh_is_not_mistaken_for_a_reset(place):
+    """The reply is older than a later watch event, but not older than what was known at the request."""
+    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber._refreshing.stop()
+    subscriber.hear(encoded({"chunk_size": 5}), stat(2**60))
+    replies = iter([stat(2**60 - 1), stat(2**60)])
 
     def answer(timeout):
-        found = next(answers)
+        found = next(replies)
         if found == stat(2**60):
-            one.hear(encoded({"chunk_size": 6}), stat(2**60 + 1))
+            subscriber.hear(encoded({"chunk_size": 6}), stat(2**60 + 1))
         return encoded({"chunk_size": 5}), found
 
-    one._client.get_async = lambda path, watch=None: SimpleNamespace(get=answer)
-    one.refresh()
-    assert (one.copy, one.resets) == (Copy(2**60 + 1, {"chunk_size": 6}), 0)
+    subscriber._client.get_async = lambda path, watch=None: SimpleNamespace(get=answer)
+    subscriber.refresh()
+    assert (subscriber.copy, subscriber.resets) == (Copy(2**60 + 1, {"chunk_size": 6}), 0)
 
 
-# --- servers that fail, judged by the checker -----------------------------------------------------------
+# --- servers that fail, verified by the checker ---------------------------------------------------------
 
 
 class Observed:
-    """Replicas and publishers whose every step is recorded."""
+    """Replicas and publishers whose operations are recorded for the checker."""
 
     def __init__(self, place, hosts):
         self.place = place
@@ -616,26 +620,26 @@ class Observed:
             thread.wait()
 
     def assert_held(self):
-        """Once all is published, and every replica has it."""
+        """Wait for all publishers and replicas, then check convergence and monotonic reads."""
         self.until_published()
         zk.wait_connected(self.client, zk.Deadline(30))
         eventually(self._all_hold_the_latest)
-        for number, one in enumerate(self.replicas, 1):
-            self.observe(f"replica-{number}", one.copy)
+        for number, subscriber in enumerate(self.replicas, 1):
+            self.observe(f"replica-{number}", subscriber.copy)
         history = self.recorder.history()
         for verdict in (converged(history), monotonic_reads(history)):
             assert verdict.outcome == "held", verdict.sentence
 
     def _all_hold_the_latest(self):
-        """By now: a write in doubt may arrive while we wait."""
+        """Read the latest version on every call, since a write in doubt may arrive while we wait."""
         try:
             latest = current_zxid(self.client)
         except NOT_A_RESULT:
             return False
-        return all(one.copy.mzxid == latest for one in self.replicas)
+        return all(subscriber.copy.mzxid == latest for subscriber in self.replicas)
 
 
-def test_a_leader_that_is_killed_in_the_middle_of_a_load_costs_nothing(place, servers):
+def test_replicas_converge_when_the_leader_is_killed_under_load(place, servers):
     observed = Observed(place, [place.hosts] * 3)
     leader = leader_of(servers)
     observed.load(publishers=3, turns=40)
@@ -649,9 +653,7 @@ def test_a_leader_that_is_killed_in_the_middle_of_a_load_costs_nothing(place, se
     assert sum(operation.op == "write" for operation in observed.recorder.history().operations) == 121
 
 
-def test_a_copy_on_a_follower_that_is_cut_from_its_leader_goes_stale_never_back_and_catches_up(
-    place, servers
-):
+def test_replica_on_a_partitioned_follower_is_monotonic_and_catches_up(place, servers):
     lonely = follower_of(servers)
     observed = Observed(place, [lonely.hosts, place.hosts])
     far = observed.replicas[0]
@@ -668,7 +670,7 @@ def test_a_copy_on_a_follower_that_is_cut_from_its_leader_goes_stale_never_back_
     observed.assert_held()
 
 
-def test_no_copy_goes_back_while_a_follower_stands_still_and_wakes_up(place, servers):
+def test_reads_stay_monotonic_while_a_follower_pauses_and_resumes(place, servers):
     slow = follower_of(servers)
     observed = Observed(place, [f"{slow.hosts},{place.hosts}", place.hosts])
     observed.load(publishers=2, turns=25)

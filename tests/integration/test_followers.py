@@ -1,4 +1,4 @@
-"""A follower never ends: what it can't make sense of is said once, and what was deleted is made again."""
+"""These tests check that a reconciler keeps running: it logs an error once and recreates deleted roots."""
 
 import logging
 
@@ -17,7 +17,7 @@ SAID = "app.zookeeper.reconcile"
 
 
 @pytest.mark.parametrize("error", [ValueError("unforeseen"), RecursionError(), Malformed("no record")])
-def test_what_a_look_raises_is_said_once_and_shown_until_it_is_over(place, caplog, error):
+def test_reconciler_error_is_logged_once_and_shown_until_it_clears(place, caplog, error):
     client, looks, sound = place.client(), [0], [False]
 
     def look():
@@ -41,7 +41,7 @@ def test_what_a_look_raises_is_said_once_and_shown_until_it_is_over(place, caplo
     assert troubles_of(client).shown == [], "who stops is in no trouble any more"
 
 
-def test_a_root_that_was_deleted_is_made_again_and_followed_again(place):
+def test_deleted_root_is_recreated_and_watched_again(place):
     client, other, seen = place.client(), place.client(), list[list[str]]()
 
     def look():
@@ -55,8 +55,8 @@ def test_a_root_that_was_deleted_is_made_again_and_followed_again(place):
     eventually(lambda: seen[-1] == ["1"])
 
 
-def test_a_run_that_is_over_is_not_begun_again(place, client):
-    """Who removes it would never come to an end."""
+def test_root_of_a_finished_run_is_not_recreated(place, client):
+    """Otherwise the removal of the run would never finish."""
     session = zk.session(place.hosts, chroot=f"{place.chroot}/gone", session_timeout_s=10, deadline_s=30)
     with session as gone, pytest.raises(NoNodeError):
         children(gone, paths.JOBS, zk.Deadline(20))
@@ -64,14 +64,14 @@ def test_a_run_that_is_over_is_not_begun_again(place, client):
 
 
 class _Nowhere(Disk):
-    """What every payload stands for is nowhere."""
+    """A disk for which the data behind every payload is unavailable."""
 
     def save(self, job_id, payload):
         raise PayloadUnavailable(f"{job_id} is nowhere")
 
 
-def test_a_payload_that_is_nowhere_keeps_no_backup_from_being_ready(place, tmp_path):
-    """Somebody has written a record for which there is nothing; nobody decides on it while this one leads."""
+def test_unavailable_payload_does_not_keep_a_backup_from_being_ready(place, tmp_path):
+    """A forged record has no payload behind it, and stays undecided under the current primary."""
     own = place.client()
     first = place.started(Member(place.client(), "a", Disk(tmp_path / "a")))
     eventually(lambda: first.primary)

@@ -1,4 +1,7 @@
-"""A worker's guests, with a real run on the other side: what orders do, and how a guest ends."""
+"""These tests check a worker's guests, the participants that it runs for a demo.
+
+A real demo run sends the commands. The tests cover what each command does and how a guest stops.
+"""
 
 import json
 import time
@@ -35,7 +38,7 @@ pytestmark = pytest.mark.usefixtures("no_trouble")
 
 @dataclass
 class Inn:
-    """A worker's main session with its guests, and the sessions of demos; none of it in a chroot."""
+    """A worker's main session and its guests. Neither it nor a demo's own session uses a chroot."""
 
     hosts: str
     folder: Path
@@ -45,7 +48,7 @@ class Inn:
 
     @contextmanager
     def run(self, *, prepared=True):
-        """A run that has invited this worker."""
+        """Yield a demo run that has invited this worker."""
         own = zk.connect(self.hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30)
         run = Run(own, "test", (self.name,))
         run.open()
@@ -62,11 +65,14 @@ class Inn:
             zk.disconnect(own)
 
     def disks(self):
+        """Return the names of the guests' disk folders."""
         return sorted(path.name for path in self.folder.glob("*"))
 
 
 @dataclass
 class Running:
+    """A demo run with its sessions and the pods that it has started."""
+
     inn: Inn
     run: Run
     own: Any
@@ -79,7 +85,7 @@ class Running:
         return self.cast.pod_client(self.inn.name)
 
     def pod(self, part, heard=lambda entry, at_ns: None):
-        """The worker, come and playing this part."""
+        """Wait for the worker to join, start this role on it, and return the pod."""
         self.cast.open()
         pod = GuestPod(self.pod_client, self.inn.hosts, self.run.chroot, part, heard, lambda: None)
         pod.start()
@@ -87,11 +93,13 @@ class Running:
         return pod
 
     def here(self):
+        """Return whether the worker is registered as present in this run."""
         return zk.wait(self.client.exists_async(paths.here(self.inn.name)), zk.Deadline(STEP_S)) is not None
 
 
 @pytest.fixture
 def inn(ensemble, place, tmp_path):
+    """Yield a worker that accepts invitations from demo runs."""
     name = f"inn-{place.chroot[-8:]}"
     with visit(ensemble.hosts) as client:
         guests = Guests(client, name, ensemble.hosts, tmp_path / "guests")
@@ -102,14 +110,14 @@ def inn(ensemble, place, tmp_path):
 
 @pytest.fixture
 def running(inn):
-    """A run that has invited the inn's worker; who came leaves at the end."""
+    """Yield a run that has invited the worker, and close its pods afterwards."""
     with inn.run() as running:
         yield running
         for pod in running.pods:
             pod.close()
 
 
-def test_an_invited_worker_hosts_a_copy_and_tells_each_value_in_order(inn, running):
+def test_invited_worker_hosts_a_config_replica_and_reports_in_order(inn, running):
     seen = []
     publish(running.client, INITIAL)
     pod = running.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.mzxid))
@@ -123,7 +131,7 @@ def test_an_invited_worker_hosts_a_copy_and_tells_each_value_in_order(inn, runni
     eventually(lambda: inn.disks() == [] and not inn.guests._guests, what="it has left")
 
 
-def test_a_demo_that_missed_much_of_the_log_asks_for_it(inn, running, monkeypatch):
+def test_demo_fetches_the_log_entries_that_it_missed(inn, running, monkeypatch):
     monkeypatch.setattr(module, "_TAIL", 1)
     seen = []
     running.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.value["chunk_size"]))
@@ -134,7 +142,7 @@ def test_a_demo_that_missed_much_of_the_log_asks_for_it(inn, running, monkeypatc
     assert seen == [entry.value["chunk_size"] for entry in guest._role.log if entry.value]
 
 
-def test_a_cut_harms_the_guests_session_and_never_the_workers(inn, running):
+def test_cut_ends_the_guests_session_but_not_the_workers(inn, running):
     pod = running.pod(Part(kind="host", index=3, session_timeout_s=SESSION_S))
     served = paths.host(3)
     eventually(lambda: zk.get(running.client, served, zk.Deadline(STEP_S)), what="it is served")
@@ -150,7 +158,7 @@ def test_a_cut_harms_the_guests_session_and_never_the_workers(inn, running):
     assert zk.session_id(inn.client) == main
 
 
-def test_a_crash_takes_the_memory_and_keeps_the_disk(inn, running):
+def test_crash_loses_memory_and_keeps_the_disk(inn, running):
     pod = running.pod(Part(kind="member", session_timeout_s=SESSION_S))
     eventually(lambda: pod.roles[0].primary, what="it leads")
     primary = pod.roles[0].primary
@@ -173,7 +181,7 @@ def test_a_crash_takes_the_memory_and_keeps_the_disk(inn, running):
     eventually(lambda: inn.disks() == [], what="its disk is gone with the run")
 
 
-def test_what_a_copy_turned_down_is_reported_and_its_silence_can_be_asked(running):
+def test_rejected_config_and_silence_are_reported_to_the_demo(running):
     publish(running.client, INITIAL)
     pod = running.pod(CONFIG)
     zk.wait(running.client.set_async(paths.CONFIG, b"import os"), zk.Deadline(STEP_S))
@@ -204,7 +212,7 @@ def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(inn, running, mo
     eventually(lambda: not running.here())
 
 
-def test_an_owner_who_comes_back_in_time_keeps_his_guest(inn, running, monkeypatch):
+def test_guest_stays_if_the_owner_returns_in_time(inn, running, monkeypatch):
     monkeypatch.setattr(module, "OWNERLESS_S", 3600.0)
     pod = running.pod(CONFIG)
     (guest,) = inn.guests._guests.values()
@@ -217,7 +225,7 @@ def test_an_owner_who_comes_back_in_time_keeps_his_guest(inn, running, monkeypat
     assert pod.connected
 
 
-def test_a_run_that_does_not_invite_leaves_no_watch_and_no_guest(inn):
+def test_run_without_an_invitation_leaves_no_watch_and_no_guest(inn):
     with visit(inn.hosts) as own, closing(Run(own, "test")) as run:
         run.open()
         eventually(lambda: run.id in inn.guests._known, what="it was looked at")
@@ -227,17 +235,17 @@ def test_a_run_that_does_not_invite_leaves_no_watch_and_no_guest(inn):
     eventually(lambda: run.id not in inn.guests._known, what="it is forgotten")
 
 
-def test_one_guest_too_many_is_declined_with_a_reason(inn, monkeypatch):
+def test_guest_over_the_limit_is_declined_with_a_reason(inn, monkeypatch):
     monkeypatch.setattr(module, "MOST_GUESTS", 1)
     with inn.run() as first:
-        first.cast.open()  # before there is another, which could be the one that is accepted
+        first.cast.open()  # before the second run exists, which might be accepted instead
         with inn.run(prepared=False) as second:
             with pytest.raises(BadSettingError, match="has 1 demos as its guests already"):
                 second.cast.open()
             assert len(inn.guests._guests) == 1
 
 
-def test_nonsense_in_the_mailbox_is_answered_and_does_no_harm(inn, running):
+def test_malformed_requests_get_an_error_and_the_guest_keeps_working(inn, running):
     pod = running.pod(CONFIG)
     incarnation = running.pod_client.report.incarnation if running.pod_client.report else ""
     nonsense = (
@@ -249,8 +257,8 @@ def test_nonsense_in_the_mailbox_is_answered_and_does_no_harm(inn, running):
     for number, data in enumerate(nonsense):
         path = paths.ask(inn.name, f"nonsense-{number}")
         zk.wait(running.client.create_async(path, data), zk.Deadline(STEP_S))
-        answer = eventually(partial(answered, running.client, path))
-        assert answer["error"] in ("Malformed", "InDoubt")
+        response = eventually(partial(answered, running.client, path))
+        assert response["error"] in ("Malformed", "InDoubt")
     with pytest.raises(Malformed):
         Request.from_bytes(
             json.dumps({"incarnation": incarnation, "do": "load", "digest": "../../etc"}).encode()
@@ -260,7 +268,7 @@ def test_nonsense_in_the_mailbox_is_answered_and_does_no_harm(inn, running):
     eventually(lambda: pod.roles[0].silent_s < 5)
 
 
-def test_a_silent_pod_leaves_its_asker_in_doubt(inn, running):
+def test_request_to_a_silent_pod_is_in_doubt(inn, running):
     pod = running.pod(CONFIG)
     (guest,) = inn.guests._guests.values()
     guest._serving.stop()
@@ -276,10 +284,10 @@ def test_a_silent_pod_leaves_its_asker_in_doubt(inn, running):
     with pytest.raises(InDoubt):
         pod.cut()
     assert isinstance(waiting.wait()[1], InDoubt)
-    assert time.monotonic() - began < 150  # who waits for an answer hears of it, too
+    assert time.monotonic() - began < 150  # a waiting request also fails early
 
 
-def test_a_worker_that_returns_sweeps_the_disks_of_runs_that_are_over(inn):
+def test_restarted_worker_deletes_the_disks_of_finished_runs(inn):
     (inn.folder / "easy-of-old").mkdir(parents=True)
     (inn.folder / "easy-of-old" / "copy").write_bytes(b"left")
     other = Guests(inn.client, inn.name, inn.hosts, inn.folder)
@@ -290,7 +298,7 @@ def test_a_worker_that_returns_sweeps_the_disks_of_runs_that_are_over(inn):
         other.stop()
 
 
-def test_a_worker_that_ends_takes_its_guests_along(inn, running):
+def test_stopping_a_worker_stops_its_guests(inn, running):
     ports = new_ports()
     pod = running.pod(CONFIG)
     inn.guests.stop()
@@ -301,11 +309,12 @@ def test_a_worker_that_ends_takes_its_guests_along(inn, running):
 
 
 def answered(client, path):
+    """Return the response to the request at this path, or None if there is none yet."""
     found = zk.get(client, path, zk.Deadline(STEP_S))
     return json.loads(found[0]) if found and found[1].version > 0 else None
 
 
 def new_ports():
-    """Counts the links' ports that are open now, and weren't when this was called."""
+    """Return a function that counts the listening ports opened since this call."""
     before = listening()
     return lambda: len(listening() - before)

@@ -1,4 +1,8 @@
-"""What has ended leaves ``/jobs`` in one step, in order; a retry finds it; it is forgotten by the page."""
+"""These tests check the job history.
+
+A finished job moves out of ``/jobs`` atomically and in order. A retry still finds it, and old jobs are
+deleted a page at a time.
+"""
 
 import pytest
 
@@ -17,7 +21,7 @@ DAY_S = 86_400.0
 
 
 def retired(cast, primary, past, payload=b"a payload"):
-    """A job that has ended."""
+    """Submit a job, give it a result, move it to the history, and return its id."""
     job_id = new_id()
     primary.submit(job_id, payload)
     cast.create(paths.result(job_id), RESULT.to_bytes())
@@ -27,7 +31,7 @@ def retired(cast, primary, past, payload=b"a payload"):
     return job_id
 
 
-def test_what_has_ended_is_found_by_its_id_and_listed_by_nobody(cast):
+def test_retired_job_leaves_jobs_and_is_found_by_id(cast):
     a, _, primary, _ = cast.pair()
     past = JobHistory(a.client, primary, DAY_S)
 
@@ -43,7 +47,7 @@ def test_what_has_ended_is_found_by_its_id_and_listed_by_nobody(cast):
     assert past.retire(job_id, 1.0, MANIFEST, RESULT) is None, "once"
 
 
-def test_a_retry_finds_what_has_ended_and_begins_nothing(cast):
+def test_retry_of_a_retired_job_gets_its_outcome_and_starts_nothing(cast):
     a, _, primary, backup = cast.pair()
     past = JobHistory(a.client, primary, DAY_S)
     job_id = retired(cast, primary, past)
@@ -63,7 +67,7 @@ def test_a_retry_finds_what_has_ended_and_begins_nothing(cast):
     assert cast.jobs() == []
 
 
-def test_the_list_is_read_by_the_page_newest_first(cast, monkeypatch):
+def test_history_is_listed_in_pages_newest_first(cast, monkeypatch):
     monkeypatch.setattr(job_history, "PAGE", 3)
     a, _, primary, _ = cast.pair()
     past = JobHistory(a.client, primary, DAY_S)
@@ -74,7 +78,7 @@ def test_the_list_is_read_by_the_page_newest_first(cast, monkeypatch):
     assert past.before(0, 5) == []
 
 
-def test_a_new_master_goes_on_counting_and_the_former_one_moves_nothing(cast):
+def test_new_master_continues_the_numbering_and_old_master_is_fenced(cast):
     a, b, primary, _ = cast.pair()
     before = JobHistory(a.client, primary, DAY_S)
     retired(cast, primary, before)
@@ -91,7 +95,7 @@ def test_a_new_master_goes_on_counting_and_the_former_one_moves_nothing(cast):
     assert after.retire(job_id, 1.0, MANIFEST, RESULT) == 1
 
 
-def test_a_forged_end_takes_no_numbers_from_those_that_follow(cast):
+def test_forged_history_entries_do_not_affect_the_numbering(cast):
     a, _, primary, _ = cast.pair()
     first = retired(cast, primary, JobHistory(a.client, primary, DAY_S))
     for forged in (
@@ -107,7 +111,8 @@ def test_a_forged_end_takes_no_numbers_from_those_that_follow(cast):
     assert [job_id for job_id, _ in past.before(None, 5)] == [second, first]
 
 
-def test_what_would_cost_the_masters_connection_is_not_sent(cast):
+def test_oversized_history_record_is_refused_before_it_is_sent(cast):
+    """Sending it would break the master's connection."""
     a, _, primary, _ = cast.pair()
     job_id = new_id()
     cast.create(paths.job(job_id), MANIFEST.to_bytes())
@@ -134,7 +139,7 @@ def test_old_pages_are_forgotten_with_their_records(cast, monkeypatch):
     assert [past.find(job_id) is not None for job_id in ids] == [False] * 4 + [True] * 4
 
 
-def test_a_page_is_forgotten_when_none_of_it_is_young_or_among_the_last():
+def test_page_is_forgettable_only_if_old_and_not_among_the_last():
     following = job_history.PAGE + KEEP_LAST
     assert is_forgettable(0, DAY_S + 1, following, DAY_S)
     assert not is_forgettable(0, DAY_S, following, DAY_S)
@@ -142,14 +147,14 @@ def test_a_page_is_forgotten_when_none_of_it_is_young_or_among_the_last():
     assert not is_forgettable(0, KEEP_S, following, keep_s=1.0), "a retry may come for an hour"
 
 
-def test_what_an_older_version_left_in_jobs_is_unfinished_only_without_a_result(cast):
+def test_job_from_an_older_version_is_unfinished_only_without_a_result(cast):
     a, _, _, _ = cast.pair()
-    over, job_id = new_id(), new_id()
-    for one in (over, job_id):
-        cast.create(paths.job(one), MANIFEST.to_bytes())
+    finished_id, job_id = new_id(), new_id()
+    for stored_id in (finished_id, job_id):
+        cast.create(paths.job(stored_id), MANIFEST.to_bytes())
         digest = Digest.of(MANIFEST.to_bytes())
         outcome = Outcome(decision="committed", by="a", epoch=1, size=digest.size, sha256=digest.sha256)
-        cast.create(paths.outcome(one), outcome.to_bytes())
-    cast.create(paths.result(over), RESULT.to_bytes())
+        cast.create(paths.outcome(stored_id), outcome.to_bytes())
+    cast.create(paths.result(finished_id), RESULT.to_bytes())
 
     assert transactions.unfinished(a.client) == [job_id]  # it syncs

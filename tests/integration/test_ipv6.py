@@ -1,4 +1,4 @@
-"""ZooKeeper, workers and a demo on the other family's loopback: ``ZK_HOSTS=[::1]:2181``."""
+"""These tests run the demos and workers against ZooKeeper on the IPv6 loopback (``ZK_HOSTS=[::1]:2181``)."""
 
 import os
 import socket
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.whole
 
 @pytest.fixture
 def six(ensemble):
-    """The ensemble's hosts, each at a port of ``::1``."""
+    """Yield a hosts string that reaches each server through a proxy port on ``::1``."""
     if not socket.has_dualstack_ipv6():
         pytest.skip("this machine has no IPv6")
     with closing(Proxy()) as proxy:
@@ -34,18 +34,18 @@ def six(ensemble):
 
 
 @pytest.mark.parametrize("demo", sorted(path.name for path in ROOT.glob("demo_*.py")))
-def test_a_demo_reaches_its_servers(demo, six):
+def test_demo_runs_over_ipv6(demo, six):
     options = ("--protocol", "full", "--participants", "local")
-    done = python(demo, *options, env={**os.environ, "ZK_HOSTS": six})
+    process = python(demo, *options, env={**os.environ, "ZK_HOSTS": six})
 
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.splitlines()[-1].startswith("VERDICT held: ")
+    assert process.returncode == 0, process.stderr
+    assert process.stdout.splitlines()[-1].startswith("VERDICT held: ")
 
 
-def test_workers_are_reached_at_one_address_or_at_all_of_both_families(six, tmp_path):
+def test_workers_listen_on_the_bind_address_or_on_both_families(six, tmp_path):
     alone, everywhere = free_ports(2)
-    own = {alone: {"BIND": "::1"}, everywhere: {"POD_IP": "::1"}}  # their own urls are made of that
-    with ExitStack() as ending:
+    own = {alone: {"BIND": "::1"}, everywhere: {"POD_IP": "::1"}}  # their URLs come from these
+    with ExitStack() as stack:
         for port, settings in own.items():
             name = f"six-{port}"
             environment = {
@@ -53,17 +53,17 @@ def test_workers_are_reached_at_one_address_or_at_all_of_both_families(six, tmp_
                 "MIN_NODES": "2", "SHARED_DIR": str(tmp_path / "shared"), "BACKUP_DIR": str(tmp_path / name),
             }  # fmt: skip
             worker = subprocess.Popen([sys.executable, "-m", "app"], cwd=ROOT, env=environment)
-            ending.callback(worker.wait, PATIENCE_S)
-            ending.callback(worker.terminate)
-        http = ending.enter_context(httpx.Client(trust_env=False, timeout=30))
+            stack.callback(worker.wait, PATIENCE_S)
+            stack.callback(worker.terminate)
+        http = stack.enter_context(httpx.Client(trust_env=False, timeout=30))
 
         def roles(host, port):
-            """By url, as one of them tells it."""
+            """Return the workers' roles by URL, as the worker at this address reports them."""
             try:
-                told = http.get(f"http://{host}:{port}/cluster").json()
+                cluster = http.get(f"http://{host}:{port}/cluster").json()
             except httpx.TransportError:
                 return {}
-            return {node["url"]: node["role"] for node in told.get("nodes", [])}
+            return {node["url"]: node["role"] for node in cluster.get("nodes", [])}
 
         both = {f"http://[::1]:{port}" for port in own}
 
@@ -76,7 +76,7 @@ def test_workers_are_reached_at_one_address_or_at_all_of_both_families(six, tmp_
         eventually(lambda: sorted(roles("[::1]", alone).values()) == ["backup", "master"])
 
         def stored():
-            """By any of the two that leads now."""
+            """Return whether either worker accepts an upload, since either may be the master."""
             file, kind = {"image": ("x.txt", b"six")}, {"job": "wordcount"}
             return any(http.post(f"{url}/upload", files=file, data=kind).is_success for url in both)
 

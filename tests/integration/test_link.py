@@ -1,4 +1,4 @@
-"""The link is what a network would be: it holds, delays, breaks and heals, and never changes a byte."""
+"""These tests check that a link holds, delays or drops bytes like a network, and never alters them."""
 
 import errno
 import hashlib
@@ -21,14 +21,14 @@ from tests.conftest import SESSION_S, STEADY_SESSION_S, descriptors, eventually,
 from tests.integration.conftest import cut
 from tests.integration.simulated import on_real_servers
 
-# Long enough that bytes which are let through would have come, short enough to wait for.
+# Long enough for forwarded bytes to arrive, and short enough to keep the tests fast.
 QUIET_S = 0.3
 
 pytestmark = pytest.mark.usefixtures("no_trouble")
 
 
 class Server:
-    """A server at the far end, in green threads: it keeps what it hears, and its connections."""
+    """A TCP server in green threads that records its connections and the bytes that each receives."""
 
     def __init__(self):
         self.listener = eventlet.listen(("127.0.0.1", 0))
@@ -61,24 +61,30 @@ class Server:
 
 @pytest.fixture
 def server():
+    """Yield a recording server for the far end of a link."""
     with closing(Server()) as far:
         yield far
 
 
 @pytest.fixture
 def link(server):
+    """Yield a link to the recording server."""
     with closing(Link(server.host)) as between:
         yield between
 
 
 def address(link):
+    """Return the host and port of the link's first listener."""
     host, _, port = link.hosts.split(",")[0].rpartition(":")
     return host, int(port)
 
 
 @contextmanager
 def dialled(link, server=None):
-    """A connection to the near end; where ``server`` is given, a first letter has come to it."""
+    """Yield a connection to the link.
+
+    If ``server`` is given, first send ``b"a"`` and wait for it to arrive.
+    """
     with socket.create_connection(address(link), timeout=10) as near:
         if server is not None:
             near.sendall(b"a")
@@ -87,6 +93,7 @@ def dialled(link, server=None):
 
 
 def received(sock, size):
+    """Read ``size`` bytes from the socket, or fewer if it closes."""
     parts = b""
     while len(parts) < size and (chunk := sock.recv(size - len(parts))):
         parts += chunk
@@ -106,7 +113,7 @@ def test_bytes_pass_unchanged_both_ways(link, server, size):
         answering.wait()
 
 
-def test_the_end_of_one_direction_passes_and_the_other_goes_on(link, server):
+def test_half_close_is_forwarded_and_the_other_direction_stays_open(link, server):
     with dialled(link) as near:
         near.sendall(b"last words")
         near.shutdown(socket.SHUT_WR)
@@ -144,7 +151,7 @@ def test_a_second_cut_right_after_healing_still_holds(link, server):
         eventually(lambda: server.heard == [b"ab"])
 
 
-def test_what_was_under_way_arrives_although_its_sender_has_given_up(link, server):
+def test_held_bytes_arrive_after_their_sender_has_closed(link, server):
     with dialled(link, server) as near:
         link.cut()
         near.sendall(b"late")
@@ -154,7 +161,7 @@ def test_what_was_under_way_arrives_although_its_sender_has_given_up(link, serve
     eventually(lambda: (server.heard, server.ended) == ([b"alate"], [True]))
 
 
-def test_with_one_direction_cut_the_other_goes_on(link, server):
+def test_cutting_one_direction_leaves_the_other_open(link, server):
     with dialled(link) as near:
         link.cut(requests=False)
         near.sendall(b"request")
@@ -173,7 +180,7 @@ def test_with_one_direction_cut_the_other_goes_on(link, server):
         eventually(lambda: server.heard == [b"request, another"])
 
 
-def test_a_sender_feels_a_long_cut_since_a_link_holds_only_so_much(link):
+def test_sender_blocks_when_a_cut_links_buffer_is_full(link):
     with dialled(link) as near:
         link.cut()
         near.settimeout(1.0)
@@ -182,7 +189,7 @@ def test_a_sender_feels_a_long_cut_since_a_link_holds_only_so_much(link):
 
 
 def test_a_connection_that_is_reset_on_one_side_ends_on_the_other(link, server):
-    at_once = struct.pack("ii", 1, 0)  # closing then sends a reset, not an end
+    at_once = struct.pack("ii", 1, 0)  # closing then sends RST instead of FIN
     with dialled(link, server) as near:
         near.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, at_once)
     eventually(lambda: server.ended == [True])
@@ -190,7 +197,7 @@ def test_a_connection_that_is_reset_on_one_side_ends_on_the_other(link, server):
     eventually(lambda: link._threads.running() == 1, what="only who accepts is left")
 
 
-def test_a_connection_that_fails_in_an_odd_way_has_ended(link):
+def test_unexpected_read_error_ends_the_connection(link):
     def recv(size):
         raise TimeoutError
 
@@ -199,7 +206,7 @@ def test_a_connection_that_fails_in_an_odd_way_has_ended(link):
     assert held.get()[1] == b""
 
 
-def test_a_flood_to_a_server_that_goes_away_leaves_no_green_thread_behind(link, server):
+def test_server_closing_during_a_flood_leaks_no_green_thread(link, server):
     with dialled(link) as near:
         eventually(lambda: server.connections)
         flood = eventlet.spawn(near.sendall, b"x" * 50_000_000)
@@ -211,7 +218,7 @@ def test_a_flood_to_a_server_that_goes_away_leaves_no_green_thread_behind(link, 
     eventually(lambda: link._threads.running() == 1, what="only who accepts is left")
 
 
-def test_new_connections_hang_while_cut_and_who_gives_up_never_reaches_the_server(link, server):
+def test_new_connections_hang_while_cut_and_abandoned_ones_are_dropped(link, server):
     link.cut()
     for _ in range(5):
         with dialled(link) as near:
@@ -225,7 +232,7 @@ def test_new_connections_hang_while_cut_and_who_gives_up_never_reaches_the_serve
     assert server.heard == [b"waits"]
 
 
-def test_a_slow_link_delays_each_byte_by_at_least_that_each_way(link, server):
+def test_slow_link_delays_bytes_in_both_directions(link, server):
     delay_s = 0.2
     with dialled(link) as near:
         eventually(lambda: server.connections)
@@ -260,10 +267,10 @@ def test_down_breaks_connections_and_ends_new_ones_until_healed(link, server):
     with dialled(link) as near:
         near.sendall(b"after")
         eventually(lambda: b"after" in server.heard)
-    assert server.heard == [b"a", b"after"]  # what was under way has died with the machine
+    assert server.heard == [b"a", b"after"]  # down() has dropped the held bytes
 
 
-def test_a_connection_that_hung_while_cut_dies_with_the_machine(link, server):
+def test_down_drops_a_connection_that_was_waiting_during_a_cut(link, server):
     link.cut()
     with dialled(link) as near:
         near.sendall(b"hello")
@@ -276,7 +283,7 @@ def test_a_connection_that_hung_while_cut_dies_with_the_machine(link, server):
         assert server.heard == []
 
 
-def test_a_connection_that_is_just_being_accepted_dies_with_the_machine_too(link, server, monkeypatch):
+def test_down_drops_a_connection_that_is_being_accepted(link, server, monkeypatch):
     spawn_n = link._threads.spawn_n
 
     def spawn_and_die(*arguments):
@@ -295,7 +302,7 @@ def test_a_connection_that_is_just_being_accepted_dies_with_the_machine_too(link
 
 
 @pytest.mark.parametrize("state", ["whole", "cut", "slow", "down"])
-def test_a_closed_link_leaves_no_port_no_green_thread_and_no_descriptor(server, state):
+def test_closed_link_leaks_no_port_green_thread_or_descriptor(server, state):
     before = descriptors()
     link = Link(f"{server.host},{server.host}")
     with dialled(link, server) as near:
@@ -314,50 +321,51 @@ def test_a_closed_link_leaves_no_port_no_green_thread_and_no_descriptor(server, 
     assert descriptors() == before
 
 
-def test_a_link_can_be_closed_while_it_dials_a_server_that_does_not_answer():
+def test_link_can_be_closed_while_connecting_to_a_silent_server():
     with socket.socket() as full:
         full.bind(("127.0.0.1", 0))
         full.listen(0)
         host = f"127.0.0.1:{full.getsockname()[1]}"
-        # The queue of a listener that accepts nothing takes one or two; whoever comes next gets no answer.
+        # Fill the listener's backlog, which takes one or two connections. Later ones get no response.
         crowd = [socket.socket() for _ in range(3)]
-        for one in crowd:
-            one.setblocking(False)
-            one.connect_ex(full.getsockname())
+        for filler in crowd:
+            filler.setblocking(False)
+            filler.connect_ex(full.getsockname())
         before = descriptors()
         with pytest.raises(TimeoutError), eventlet.Timeout(20):
-            Handler().create_connection(full.getsockname(), timeout=60)  # of a whole session, as kazoo has it
+            # kazoo passes a whole session timeout here.
+            Handler().create_connection(full.getsockname(), timeout=60)
         link = Link(host)
         with dialled(link):
             eventlet.sleep(QUIET_S)
             link.close()
         eventually(lambda: descriptors() == before)
         assert link._threads.running() == 0
-        for one in crowd:
-            one.close()
+        for filler in crowd:
+            filler.close()
 
 
-def test_a_moment_without_a_free_descriptor_is_survived(server, monkeypatch):
+def test_link_survives_running_out_of_descriptors(server, monkeypatch):
     listener = eventlet.listen(("127.0.0.1", 0))
-    answers = iter([OSError(errno.EMFILE, "Too many open files")])
+    errors = iter([OSError(errno.EMFILE, "Too many open files")])
 
     def accept(real=listener.accept):
-        for error in answers:
+        for error in errors:
             raise error
         return real()
 
     listener.accept = accept
     monkeypatch.setattr(eventlet, "listen", lambda address: listener)
     with closing(Link(server.host)) as link, dialled(link, server):
-        assert not list(answers)
+        assert not list(errors)
 
 
-def test_a_connection_to_a_dead_server_ends_and_nobody_goes_on_reading_it():
+def test_connection_to_a_dead_server_ends_and_leaks_no_reader():
     with nobody_listens() as dead, closing(Link(f"127.0.0.1:{dead}")) as link:
         link.cut()
         with dialled(link) as near:
             eventlet.sleep(0.1)
-            link.heal()  # now it is dialled, while somebody waits for what the client will say
+            link.heal()  # the link connects now, while its reader waits for the client's bytes
             with suppress(ConnectionError):
                 assert near.recv(1) == b""
             eventually(lambda: link._threads.running() == 1, what="only who accepts is left")
@@ -374,7 +382,7 @@ def test_a_client_skips_a_server_that_is_dead(place):
 
 
 @pytest.mark.parametrize("fault", ["cut", "down"])
-def test_a_session_expires_behind_a_broken_link_and_a_new_one_comes_after_healing(place, fault):
+def test_session_expires_behind_a_broken_link_and_is_replaced(place, fault):
     link, witness = place.link(), place.client()
     client = place.client(link)
     former = zk.session_id(client)
@@ -400,18 +408,18 @@ def test_a_session_survives_a_short_cut(place):
 
 
 @on_real_servers
-def test_faults_by_the_hundred_under_load_confuse_no_green_thread_and_leak_nothing(place):
+def test_many_faults_under_load_break_no_client_and_leak_nothing(place):
     before = descriptors()
     link = Link(place.hosts)
     connect = partial(zk.connect, session_timeout_s=SESSION_S, deadline_s=30)
     clients = [connect(link.hosts, chroot=place.chroot) for _ in range(3)]
-    done = [0, 0, 0]
+    completed = [0, 0, 0]
 
     def work(number):
         while True:
             with suppress(*zk.NO_REPLY):
                 zk.wait(clients[number].get_async("/nodes"), zk.Deadline(0.5))
-                done[number] += 1
+                completed[number] += 1
             eventlet.sleep(0)
 
     workers = [eventlet.spawn(work, number) for number in range(3)]
@@ -420,9 +428,9 @@ def test_faults_by_the_hundred_under_load_confuse_no_green_thread_and_leak_nothi
         eventlet.sleep(0.01 * (cycle % 3))
         link.heal()
         eventlet.sleep(0.02 if cycle % 5 else 0.1)
-    reached = list(done)
+    reached = list(completed)
     eventually(
-        lambda: all(now > then for now, then in zip(done, reached, strict=True)), what="all work again"
+        lambda: all(now > then for now, then in zip(completed, reached, strict=True)), what="all work again"
     )
     for worker in workers:
         worker.kill()

@@ -1,4 +1,4 @@
-"""Uploads and tasks where ZooKeeper is lost or somebody comes too late: what is answered and what is kept."""
+"""These tests check uploads and tasks when ZooKeeper is unreachable or a participant acts too late."""
 
 import hashlib
 import threading
@@ -46,25 +46,25 @@ MANIFEST = Manifest(
 SPOOL = SimpleNamespace(size=MANIFEST.size, sha256=MANIFEST.sha256)  # not read again
 
 
-DEPOSED = Mock(commit=Mock(side_effect=Fenced("another leads now")))  # in the primary's place
+DEPOSED = Mock(commit=Mock(side_effect=Fenced("another leads now")))  # a fake primary that is fenced
 
 
-def test_an_upload_asked_for_again_is_in_doubt_when_its_record_cannot_be_read(place, tmp_path, link):
+def test_retried_upload_is_in_doubt_when_its_record_cannot_be_read(place, tmp_path, link):
     record = place.client().create_async(paths.job(JOB_ID), MANIFEST.to_bytes(), makepath=True)
     zk.wait(record, zk.Deadline(20))
-    # The transaction is committed, and with its answer the last one has come.
+    # The transaction commits, and its reply is the last one before the link is cut.
     decides = SimpleNamespace(submit=lambda job_id, payload: link.cut(), commit=Mock())
     master = _master(place.client(link), decides, tmp_path)
     master._disk.blob(JOB_ID, MANIFEST.sha256).write_bytes(PICTURE)
 
-    with pytest.raises(InDoubt, match=f"{JOB_ID} is stored") as ending:
+    with pytest.raises(InDoubt, match=f"{JOB_ID} is stored") as raised:
         master.submit(JOB_ID, MANIFEST.job, MANIFEST.name, SPOOL)
 
-    assert ending.value.ask_again == JOB_ID
+    assert raised.value.ask_again == JOB_ID
 
 
-def test_a_deposed_master_tidies_up_nothing_of_its_successors(place, tmp_path, monkeypatch):
-    """The same upload was sent to the new one, whose backup we are: its manifest is on its way to us."""
+def test_deposed_master_does_not_delete_its_successors_files(place, tmp_path, monkeypatch):
+    """The same upload went to the new master. This worker is now its backup, and is copying the manifest."""
     client, shared = place.client(), Volume(tmp_path / "shared")
     shared.upload(JOB_ID, MANIFEST.sha256).write_bytes(PICTURE)
     zk.wait(client.create_async(paths.job(JOB_ID), MANIFEST.to_bytes(), makepath=True), zk.Deadline(20))
@@ -75,7 +75,7 @@ def test_a_deposed_master_tidies_up_nothing_of_its_successors(place, tmp_path, m
     def fetch_and_wait(job_id, payload):
         fetch(job_id, payload)
         fetched.set()
-        tidied.wait(0.5)  # in vain, if who tidies up waits for us
+        tidied.wait(0.5)  # times out if the cleanup correctly waits for this copy
 
     monkeypatch.setattr(disk, "fetch", fetch_and_wait)
     copying = eventlet.spawn(Backup(client, disk, NO_EPOCH, "here").catch_up)
@@ -89,11 +89,11 @@ def test_a_deposed_master_tidies_up_nothing_of_its_successors(place, tmp_path, m
     assert disk.load(JOB_ID, sha256(MANIFEST.to_bytes())) == MANIFEST.to_bytes()
 
 
-def test_a_new_master_removes_no_upload_that_is_sent_again_meanwhile(place, tmp_path):
-    """Its first master died before there was a record; its user asks the next one at once."""
+def test_new_master_keeps_an_upload_that_is_resent_during_recovery(place, tmp_path):
+    """The first master died before it created a record, and the user retries at the new master at once."""
 
     def commit(build, deadline):
-        """Whether we still lead, asked before anything is removed."""
+        """Resend the upload during the leadership check that precedes any removal."""
         master._survey.received(JOB_ID)
         left.write_bytes(PICTURE)
 
@@ -102,14 +102,14 @@ def test_a_new_master_removes_no_upload_that_is_sent_again_meanwhile(place, tmp_
     left.write_bytes(PICTURE)
     stray = left.with_name(f"00000000-0000-4000-8000-000000000002.{MANIFEST.sha256}")
     stray.write_bytes(PICTURE)
-    (tmp_path / "shared" / "jobs").rmdir()  # somebody has; it keeps nobody from leading
+    (tmp_path / "shared" / "jobs").rmdir()  # a missing folder must not prevent the takeover
 
     master._survey._take_up()
 
     assert (left.exists(), stray.exists()) == (True, False)
 
 
-def test_an_upload_in_doubt_is_decided_and_its_job_runs_though_nobody_asks_again(tmp_path, client):
+def test_upload_in_doubt_is_decided_and_run_without_a_retry(tmp_path, client):
     zk.wait(client.create_async(paths.job(JOB_ID), MANIFEST.to_bytes(), makepath=True), zk.Deadline(20))
 
     def submit(job_id, payload):
@@ -117,17 +117,17 @@ def test_an_upload_in_doubt_is_decided_and_its_job_runs_though_nobody_asks_again
         zk.wait(client.create_async(paths.outcome(job_id), outcome.to_bytes()), zk.Deadline(20))
 
     master = _master(client, SimpleNamespace(submit=submit), tmp_path)
-    gone_on_with = []
-    master._survey._go_on = gone_on_with.append
+    resumed = []
+    master._survey._go_on = resumed.append
 
-    for _ in range(3):  # at the first look its user may still wait
-        assert gone_on_with == []
+    for _ in range(3):  # in the first pass, the user may still be waiting
+        assert resumed == []
         master._survey._tidy()
 
-    assert [progress.id for progress in gone_on_with] == [JOB_ID]
+    assert [progress.id for progress in resumed] == [JOB_ID]
 
 
-def test_a_master_that_is_stopped_while_it_answers_begins_nothing(place, tmp_path):
+def test_master_stopped_during_a_request_starts_no_job(place, tmp_path):
     master = _master(place.client(), SimpleNamespace(), tmp_path)
     master.jobs.find = lambda job_id: master.stop()
 
@@ -136,9 +136,7 @@ def test_a_master_that_is_stopped_while_it_answers_begins_nothing(place, tmp_pat
     assert master._runners == {}
 
 
-def test_jobs_begin_in_their_order_ten_at_a_time_and_those_that_hang_hold_up_nobody(
-    place, tmp_path, monkeypatch
-):
+def test_jobs_start_in_order_ten_at_a_time_and_hung_jobs_block_nobody(place, tmp_path, monkeypatch):
     begun, ends = [], defaultdict(eventlet.event.Event)
 
     def runner(resources, progress, on_progress, prepared):
@@ -166,7 +164,7 @@ def test_jobs_begin_in_their_order_ten_at_a_time_and_those_that_hang_hold_up_nob
     assert not any(job.place for job in jobs)
 
 
-def test_an_upload_behind_others_is_checked_before_it_is_answered_or_not_at_all(place, tmp_path):
+def test_busy_job_process_reduces_or_skips_the_upload_check(place, tmp_path):
     too_long = {Cut}
 
     def call(call, patience_s):
@@ -180,41 +178,41 @@ def test_an_upload_behind_others_is_checked_before_it_is_answered_or_not_at_all(
     assert master._looked_at(JOB_ID, "wordcount", text).cut is None
     with pytest.raises(Unusable):
         master._looked_at(JOB_ID, "equalize", text)
-    too_long.add(Check)  # behind a job of somebody's that takes its time
+    too_long.add(Check)  # as when it is queued behind a slow custom job
     assert master._looked_at(JOB_ID, "equalize", text).cut is None
 
 
-def test_a_new_master_goes_on_with_jobs_in_the_order_of_their_uploads(tmp_path, client):
+def test_new_master_resumes_jobs_in_upload_order(tmp_path, client):
     ids = [f"{number * 7 % 10}0000000-0000-4000-8000-000000000001" for number in range(10)]
     for job_id in ids:
         outcome = Outcome(decision="committed", by="a", epoch=1, size=1, sha256="0" * 64)
         zk.wait(client.create_async(paths.job(job_id), MANIFEST.to_bytes(), makepath=True), zk.Deadline(20))
         zk.wait(client.create_async(paths.outcome(job_id), outcome.to_bytes()), zk.Deadline(20))
     master = _master(client, SimpleNamespace(commit=lambda build, deadline: None), tmp_path)
-    gone_on_with = []
-    master._survey._go_on = gone_on_with.append
+    resumed = []
+    master._survey._go_on = resumed.append
 
     master._survey._take_up()
 
-    assert [progress.id for progress in gone_on_with] == ids
+    assert [progress.id for progress in resumed] == ids
 
 
-def test_a_new_master_tells_of_jobs_when_it_knows_the_open_ones_too(place, tmp_path):
-    master, goes_on, told = _master(place.client(), SimpleNamespace(), tmp_path), eventlet.event.Event(), []
-    master._survey._take_up = lambda: (goes_on.wait(), told.append("the open ones"))
+def test_new_master_lists_jobs_only_after_recovering_the_open_ones(place, tmp_path):
+    master, goes_on, events = _master(place.client(), SimpleNamespace(), tmp_path), eventlet.event.Event(), []
+    master._survey._take_up = lambda: (goes_on.wait(), events.append("the open ones"))
     following = eventlet.spawn(master._survey.follow)
-    asked = eventlet.spawn(lambda: (master.first_look(), told.append("all")))
+    request = eventlet.spawn(lambda: (master.first_look(), events.append("all")))
     eventlet.sleep(0.2)
-    assert told == []
+    assert events == []
 
     goes_on.send()
-    asked.wait()
+    request.wait()
 
-    assert told == ["the open ones", "all"]
+    assert events == ["the open ones", "all"]
     following.kill()
 
 
-def test_a_job_that_waits_for_its_upload_ends_when_somebody_deletes_its_record(place, tmp_path):
+def test_job_waiting_for_its_upload_fails_when_its_record_is_deleted(place, tmp_path):
     client, progress = place.client(), Progress(JOB_ID, MANIFEST)
     zk.wait(client.create_async(paths.job(JOB_ID), MANIFEST.to_bytes(), makepath=True), zk.Deadline(20))
     _master(place.client(), SimpleNamespace(commit=Mock()), tmp_path)._run(progress)
@@ -236,14 +234,14 @@ def _master(client, primary, folder, computing=None):
     return Master(resources, nodes, min_nodes=lambda: 5, limits=limits, on_event=lambda progress: None)
 
 
-def test_a_deposed_master_leaves_no_object(tmp_path, client):
+def test_deposed_master_creates_no_quorum_object(tmp_path, client):
     with pytest.raises(Fenced):
         ReducedValue(client, JOB_ID, Volume(tmp_path)).create(DEPOSED.commit)
     assert zk.get(client, paths.object_root(paths.matrix(JOB_ID)), zk.Deadline(20)) is None
 
 
 @pytest.mark.parametrize("hosts", [(1, 2, 3, 4, 5), (1, 3, 4), (2, 5)])
-def test_a_reduced_value_comes_with_its_object_at_the_replicas_that_are_served(place, tmp_path, hosts):
+def test_reduced_value_is_written_to_served_replicas_in_one_transaction(place, tmp_path, hosts):
     client, made = place.client(), Made(size=3, crc32=zlib.crc32(b"abc"), inline="YWJj")
     for index in hosts:
         zk.wait(client.create_async(paths.host(index), b"a", makepath=True), zk.Deadline(20))
@@ -265,7 +263,7 @@ def test_a_reduced_value_comes_with_its_object_at_the_replicas_that_are_served(p
     assert value.read().read() == b"abc"
     replicas = [paths.replica(paths.matrix(JOB_ID), index) for index in range(1, 6)]
     held = [decode(data) for data, _ in zk.get_all(client, replicas, zk.Deadline(20))]
-    assert [index for index, one in enumerate(held, 1) if one != UNWRITTEN] == [*hosts]
+    assert [index for index, versioned in enumerate(held, 1) if versioned != UNWRITTEN] == [*hosts]
 
 
 # --- a worker's copies of uploads go when their jobs have ended ---------------------------------------------
@@ -273,7 +271,7 @@ def test_a_reduced_value_comes_with_its_object_at_the_replicas_that_are_served(p
 
 @pytest.fixture
 def disk(tmp_path):
-    """It has a copy of one upload."""
+    """Return a worker's disk that holds a copy of one upload."""
     disk = UploadDisk(tmp_path / "own", Volume(tmp_path / "shared"))
     spool = disk.spool(len(PICTURE))
     spool.write(PICTURE)
@@ -286,18 +284,19 @@ def disk(tmp_path):
 
 @pytest.fixture
 def end_job(place):
+    """Return a function that ends the job by creating its result znode."""
     client = place.client()
 
     def create_result():
         zk.wait(client.create_async(paths.result(JOB_ID), b"", makepath=True), zk.Deadline(20))
-        place.all_servers_know()  # the sweeper's own hears of an end after the result is there
+        place.all_servers_know()  # so that the sweeper's server has the result when it is notified
 
     return create_result
 
 
-def test_a_copy_goes_when_its_job_ends_and_not_before(place, disk, end_job):
+def test_copy_is_deleted_when_its_job_ends_and_not_before(place, disk, end_job):
     sweeper = place.started(Sweeper(place.client(), disk))
-    sweeper.job_ended(JOB_ID)  # it has left the board, as far as a lagging server shows
+    sweeper.job_ended(JOB_ID)  # a lagging server shows that it has left the task queue
     eventlet.sleep(0.3)
     assert disk.kept() == {JOB_ID}
 
@@ -307,7 +306,7 @@ def test_a_copy_goes_when_its_job_ends_and_not_before(place, disk, end_job):
     eventually(lambda: not disk.kept())
 
 
-def test_what_has_ended_while_the_worker_was_away_goes_at_its_start(place, disk, end_job):
+def test_sweeper_deletes_copies_of_finished_jobs_at_startup(place, disk, end_job):
     end_job()
 
     place.started(Sweeper(place.client(), disk))
@@ -315,7 +314,7 @@ def test_what_has_ended_while_the_worker_was_away_goes_at_its_start(place, disk,
     eventually(lambda: not disk.kept())
 
 
-def test_a_job_that_ends_while_zookeeper_is_away_is_asked_about_again(place, disk, end_job, monkeypatch):
+def test_sweeper_retries_a_job_that_ended_while_zookeeper_was_down(place, disk, end_job, monkeypatch):
     monkeypatch.setattr(zk, "STEP_S", 0.3)
     link = place.link()
     sweeper = place.started(Sweeper(place.client(link), disk))
@@ -323,7 +322,7 @@ def test_a_job_that_ends_while_zookeeper_is_away_is_asked_about_again(place, dis
     end_job()
 
     sweeper.job_ended(JOB_ID)
-    eventlet.sleep(1)  # its patience has ended by then
+    eventlet.sleep(1)  # its request has timed out by then
     link.heal()
 
     eventually(lambda: not disk.kept())
@@ -333,8 +332,8 @@ def test_a_job_that_ends_while_zookeeper_is_away_is_asked_about_again(place, dis
 
 
 @pytest.mark.parametrize("meanwhile", ["another has it", "its lock is gone", "the job was cleaned up"])
-def test_a_result_that_comes_too_late_leaves_no_file(place, tmp_path, meanwhile):
-    """Its worker was paused, and wrote its file when it woke."""
+def test_late_task_result_leaves_no_file(place, tmp_path, meanwhile):
+    """The worker was paused, and wrote its file when it resumed."""
     client, shared = place.client(), Volume(tmp_path)
     shared.upload(JOB_ID, "sha256").write_bytes(b"an upload")
     cleaned_up = meanwhile == "the job was cleaned up"
@@ -355,20 +354,20 @@ def test_a_result_that_comes_too_late_leaves_no_file(place, tmp_path, meanwhile)
     assert not zk.wait(client.exists_async(paths.done(JOB_ID, "equalize", 0)), zk.Deadline(10))
 
 
-def test_what_has_no_plan_is_no_job_and_nobody_follows_it(tmp_path, client):
+def test_task_queue_entry_without_a_plan_is_ignored(tmp_path, client):
     for path in (paths.board("junk"), paths.plan(JOB_ID), paths.board(JOB_ID)):
         zk.wait(client.create_async(path, b"", makepath=True), zk.Deadline(10))
-    hands_for = partial(TaskWorker, client, "worker-1", Volume(tmp_path), InProcess(), lambda: (0, 1))
-    crew = TaskWorkers(client, hands_for, lambda: None, lambda job_id: None)
+    make_worker = partial(TaskWorker, client, "worker-1", Volume(tmp_path), InProcess(), lambda: (0, 1))
+    workers = TaskWorkers(client, make_worker, lambda: None, lambda job_id: None)
 
-    crew._look()
+    workers._look()
 
-    assert crew.doing == [JOB_ID]
-    crew.stop()
+    assert workers.doing == [JOB_ID]
+    workers.stop()
 
 
-def test_a_copy_of_which_the_store_has_no_record_goes_after_a_day(place, tmp_path, monkeypatch):
-    """Its publication had no answer, and never happened; nobody asks again."""
+def test_copy_without_a_record_is_deleted_after_a_day(place, tmp_path, monkeypatch):
+    """The request to publish it got no reply and was never applied, and no client retries."""
     disk = UploadDisk(tmp_path / "own", Volume(tmp_path / "shared"))
     copy = disk.blob(JOB_ID, MANIFEST.sha256)
     copy.write_bytes(PICTURE)
@@ -382,9 +381,9 @@ def test_a_copy_of_which_the_store_has_no_record_goes_after_a_day(place, tmp_pat
     assert not copy.exists()
 
 
-def test_a_job_that_ends_while_its_worker_stops_hinders_nobody(place):
-    crew = TaskWorkers(place.client(), None, None, None)
+def test_task_workers_stop_cleanly_when_a_job_ends_meanwhile(place):
+    workers = TaskWorkers(place.client(), None, None, None)
     for job_id in ("one", "two"):
-        crew._at_work[job_id] = SimpleNamespace(stop=partial(crew._at_work.pop, job_id))
-    crew.stop()
-    assert not crew._at_work
+        workers._at_work[job_id] = SimpleNamespace(stop=partial(workers._at_work.pop, job_id))
+    workers.stop()
+    assert not workers._at_work

@@ -1,6 +1,7 @@
-"""The contract of the primary-backup protocol, sentence by sentence.
+"""These tests check each guarantee of the primary-backup protocol.
 
-Where the order of steps matters the two roles are made by hand; tests with *members* run the election too.
+Tests that depend on the order of steps create the two roles by hand. Tests with *members* also run the
+election.
 """
 
 import errno
@@ -33,12 +34,13 @@ from tests.integration.pair_cast import (
 
 @pytest.fixture
 def job_id():
+    """Return a new job id."""
     return new_id()
 
 
 @pytest.fixture
 def quick_steps(monkeypatch):
-    """From its call on, the primary gives up sooner on a ZooKeeper that doesn't answer."""
+    """Return a function that shortens the timeout for ZooKeeper requests from then on."""
     return lambda: monkeypatch.setattr(zk, "STEP_S", 0.7)
 
 
@@ -55,7 +57,7 @@ PAYLOADS = {
 
 
 @pytest.mark.parametrize("payload", PAYLOADS.values(), ids=PAYLOADS.keys())
-def test_a_submission_is_on_two_disks_byte_for_byte_before_its_user_hears_of_it(cast, payload, job_id):
+def test_payload_is_on_both_disks_before_submit_returns(cast, payload, job_id):
     a, b, primary, backup = cast.pair()
     outcome = primary.submit(job_id, payload)
     name = f"{job_id}.{Digest.of(payload).sha256}"
@@ -67,8 +69,8 @@ def test_a_submission_is_on_two_disks_byte_for_byte_before_its_user_hears_of_it(
     assert [step for step, _ in a.steps] == STEPS
 
 
-def test_each_copy_is_kept_before_the_next_step_is_asked_for(cast, monkeypatch, job_id):
-    """And is synced then (tests/unit/test_disk.py)."""
+def test_each_copy_is_saved_before_the_next_step(cast, monkeypatch, job_id):
+    """tests/unit/test_disk.py checks that saving also syncs the file."""
     a, b, primary, _ = cast.pair()
     calls = []
 
@@ -86,18 +88,18 @@ def test_each_copy_is_kept_before_the_next_step_is_asked_for(cast, monkeypatch, 
     assert calls == ["a: copy", "a: record", "b: copy", "b: ACK", "a: outcome"]
 
 
-def test_the_same_request_is_stored_once_however_often_it_is_made_at_once_and_later(cast, job_id):
+def test_concurrent_and_repeated_submissions_are_stored_once(cast, job_id):
     a, _, primary, _ = cast.pair()
-    endings = [Ending(primary.submit, job_id, b"once") for _ in range(4)]
-    outcomes = [ending.get() for ending in endings]
+    results = [Ending(primary.submit, job_id, b"once") for _ in range(4)]
+    outcomes = [result.get() for result in results]
     assert [*outcomes, primary.submit(job_id, b"once")] == [cast.outcome(job_id)] * 5
     assert a.did("published", job_id) == 1
     assert cast.jobs() == [job_id]
     assert a.has(job_id, b"once")
 
 
-def test_one_that_is_refused_leaves_the_copy_of_the_same_one_that_is_under_way(cast, job_id):
-    """The second submission of an id finds the first one's copy, and must not take it for its own."""
+def test_refused_submission_keeps_the_copy_of_a_pending_one(cast, job_id):
+    """The second submission of an id finds the first one's copy, and must not treat it as its own."""
     a, b, primary = cast.recorded()
     first = Ending(primary.submit, job_id, b"once")
     eventually(lambda: a.did("published", job_id))
@@ -110,8 +112,8 @@ def test_one_that_is_refused_leaves_the_copy_of_the_same_one_that_is_under_way(c
     assert set(a.copies().values()) == {b"once"}
 
 
-def test_two_submissions_of_one_id_take_turns_and_others_do_not_wait(cast):
-    """Else both could find the copy missing, and one that is refused drop what the other has published."""
+def test_submissions_of_one_id_are_serialized_and_others_do_not_wait(cast):
+    """Otherwise both could find the copy missing, and a refused one could drop what the other published."""
     a, _, primary, _ = cast.pair()
     once, other = new_id(), new_id()
     held = hold(a, primary)
@@ -124,8 +126,8 @@ def test_two_submissions_of_one_id_take_turns_and_others_do_not_wait(cast):
     assert held.saving == 3
 
 
-def test_a_refusal_drops_no_copy_that_it_has_not_made(cast, job_id):
-    """The record of a transaction is forgotten one day; its copies are the data."""
+def test_refusal_keeps_a_copy_that_it_did_not_create(cast, job_id):
+    """A transaction's record is deleted eventually. Its copies are the data, and must stay."""
     a, _, primary, _ = cast.pair()
     primary.submit(job_id, b"payload")
     cast.remove(job_id)
@@ -135,22 +137,22 @@ def test_a_refusal_drops_no_copy_that_it_has_not_made(cast, job_id):
     assert a.has(job_id, b"payload")
 
 
-def test_another_payload_under_an_id_and_one_over_the_limit_are_refused_and_change_nothing(cast, job_id):
+def test_conflicting_and_oversized_payloads_are_refused_without_effect(cast, job_id):
     a, b, primary, _ = cast.pair()
     primary.submit(job_id, b"mine")
-    for payload, why in ((b"not mine", "another payload"), (bytes(zk.MAX_ZNODE_BYTES + 1), "limit")):
-        with pytest.raises(Refused, match=why):
+    for payload, reason in ((b"not mine", "another payload"), (bytes(zk.MAX_ZNODE_BYTES + 1), "limit")):
+        with pytest.raises(Refused, match=reason):
             primary.submit(job_id, payload)
     assert list(a.copies().values()) == list(b.copies().values()) == [b"mine"]
     assert primary.read(job_id) == cast.payload(job_id) == b"mine"
 
 
-# --- no promise without a backup ----------------------------------------------------------------------------
+# --- no commit without a backup -----------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("loss", ["none is recorded", "its seat is gone"])
-def test_without_a_backup_an_upload_is_refused_nothing_written_and_its_id_works_later(cast, loss, job_id):
-    """The primary's own word of the loss may come later: the store checks the seat."""
+def test_upload_without_a_backup_is_refused_and_can_be_retried(cast, loss, job_id):
+    """The primary may learn of the loss late, so ZooKeeper checks the backup's seat."""
     a, b, primary = cast.recorded()
     if loss == "none is recorded":
         primary.epoch = cast.change_backup(primary.epoch, None)
@@ -180,8 +182,8 @@ def test_a_primary_whose_disk_is_full_refuses_and_publishes_nothing(cast, monkey
     assert len(a.copies()) == 2
 
 
-def test_what_is_known_already_is_told_also_while_there_is_no_backup(cast, job_id):
-    """A refusal would say "provably not stored" of what is stored."""
+def test_retry_of_a_committed_upload_succeeds_without_a_backup(cast, job_id):
+    """A refusal would claim that a stored payload is definitely not stored."""
     a, _, primary, _ = cast.pair()
     stored = primary.submit(job_id, b"payload")
     primary.epoch = cast.change_backup(primary.epoch, None)
@@ -190,7 +192,7 @@ def test_what_is_known_already_is_told_also_while_there_is_no_backup(cast, job_i
 
 
 def fill_the_disk(monkeypatch, only=b""):
-    """No payload that begins with ``only`` can be written any more."""
+    """Make writing fail with ENOSPC for every payload that begins with ``only``."""
     write = os.write
 
     def no_room(handle, data):
@@ -204,8 +206,8 @@ def fill_the_disk(monkeypatch, only=b""):
 # --- the decision -------------------------------------------------------------------------------------------
 
 
-def test_a_backup_that_dies_before_its_copy_makes_it_aborted_for_ever(cast, job_id):
-    """The notes' break: the user hears "aborted", the backup returns and acknowledges it."""
+def test_backup_lost_before_copying_aborts_the_transaction_for_good(cast, job_id):
+    """The naive version fails here: the user is told "aborted", then the backup returns and acknowledges."""
     a, b, primary, _ = cast.pair(IMPATIENT_S)
     b.link.cut()
     with pytest.raises(Aborted):
@@ -256,7 +258,7 @@ FORGED = {
 
 
 @pytest.mark.parametrize("forge", FORGED.values(), ids=FORGED.keys())
-def test_an_ack_that_is_not_the_backups_own_does_not_count_and_the_real_one_replaces_it(cast, forge, caplog):
+def test_forged_ack_is_ignored_and_replaced_by_the_real_one(cast, forge, caplog):
     a, b, primary = cast.recorded()
     job_id = new_id()
     submission = Ending(primary.submit, job_id, b"payload")
@@ -271,8 +273,8 @@ def test_an_ack_that_is_not_the_backups_own_does_not_count_and_the_real_one_repl
     assert b.has(job_id, b"payload")
 
 
-def test_only_a_forged_ack_makes_it_aborted_and_waiting_for_another_asks_nothing(cast, monkeypatch, job_id):
-    """Watches, never polling."""
+def test_forged_ack_alone_leads_to_an_abort_without_polling(cast, monkeypatch, job_id):
+    """The primary waits for a valid ACK with a watch."""
     a, _, primary = cast.recorded(IMPATIENT_S)
     monkeypatch.setattr(a.client, "exists_async", Mock(wraps=a.client.exists_async))
     a.on["published"] = partial(cast.create, paths.backup_ack(job_id), b"ACK")
@@ -281,9 +283,7 @@ def test_only_a_forged_ack_makes_it_aborted_and_waiting_for_another_asks_nothing
     assert a.client.exists_async.call_count <= 3
 
 
-def test_a_copy_that_the_backup_cannot_keep_is_not_acknowledged_and_does_not_hold_up_the_next(
-    cast, monkeypatch
-):
+def test_failed_backup_copy_gets_no_ack_and_does_not_block_the_next(cast, monkeypatch):
     a, b, primary, _ = cast.pair()
     impatient = cast.primary(a, primary.epoch, IMPATIENT_S)
     bad, good = new_id(), new_id()
@@ -307,7 +307,7 @@ def test_a_slow_payload_does_not_hold_up_the_next(cast):
     assert submission.get().decision == "committed"
 
 
-def test_a_record_that_cannot_be_read_is_left_alone_and_holds_up_nothing(cast):
+def test_unreadable_record_is_left_alone_and_blocks_nothing(cast):
     a, b = cast.side("a"), cast.side("b")
     unreadable = new_id()
     cast.publish(unreadable, b"payload")
@@ -326,23 +326,21 @@ def test_a_record_that_cannot_be_read_is_left_alone_and_holds_up_nothing(cast):
         primary.read(unreadable)
 
 
-def test_an_abort_that_overtakes_the_copy_leaves_no_copy(cast, job_id):
-    """The backup hears of the decision while it still writes."""
+def test_abort_during_the_backups_write_leaves_no_copy(cast, job_id):
+    """The backup learns of the decision while it is still writing."""
     _, b, primary, backup = cast.pair()
     held = hold(b, backup)
     submission = Ending(primary.submit, job_id, b"payload")
     eventually(lambda: held.saving)
     primary._decide(job_id, Digest.of(b"payload"), "aborted")
-    eventlet.sleep(0.1)  # the word of the decision is with the backup
+    eventlet.sleep(0.1)  # the backup has been notified of the decision
     held.released.set()
     eventually(lambda: b.did("aborted, no copy kept", job_id))
     assert b.copies() == {}
     assert isinstance(submission.get(), Aborted)
 
 
-def test_a_payload_that_is_blanked_while_the_backup_asks_for_it_is_not_taken_for_an_empty_one(
-    cast, monkeypatch, job_id
-):
+def test_payload_blanked_by_an_abort_is_not_copied_as_an_empty_one(cast, monkeypatch, job_id):
     _, b, primary = cast.recorded()
     cast.publish(job_id, b"payload")
     b.disk.save(job_id, b"an older copy under this id")  # so it looks for the outcome first
@@ -361,7 +359,7 @@ def test_a_payload_that_is_blanked_while_the_backup_asks_for_it_is_not_taken_for
     assert list(b.copies().values()) == [b"an older copy under this id"]
 
 
-def test_a_backup_that_was_cut_off_hears_of_the_decision_when_it_is_back(cast, job_id):
+def test_reconnected_backup_learns_of_the_abort(cast, job_id):
     _, b, primary = cast.recorded()
     cast.publish(job_id, b"payload")
     cast.backup(b, primary.epoch)
@@ -379,11 +377,11 @@ def test_a_backup_that_restarts_finds_what_it_missed(cast):
     for job_id in ids:
         eventually(partial(a.did, "published", job_id))
     cast.backup(b, primary.epoch)
-    assert {ending.get().decision for ending in submissions.values()} == {"committed"}
+    assert {result.get().decision for result in submissions.values()} == {"committed"}
     assert sorted(b.copies().values()) == sorted(job_id.encode() for job_id in ids)
 
 
-def test_a_damaged_copy_is_noticed_and_never_handed_out(cast, job_id):
+def test_damaged_copy_is_detected_and_never_returned(cast, job_id):
     a, _, primary, _ = cast.pair()
     primary.submit(job_id, b"payload")
     next(a.disk.folder.iterdir()).write_bytes(b"paxload")
@@ -402,14 +400,12 @@ def test_a_transaction_is_read_only_once_it_is_committed(cast, job_id):
     assert primary.read(job_id) is None
 
 
-# --- nobody answers -----------------------------------------------------------------------------------------
+# --- lost replies -------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("replies_only", [True, False], ids=["replies lost", "all lost"])
 @pytest.mark.parametrize("sent", ["record", "outcome"])
-def test_a_request_that_nobody_answers_is_in_doubt_and_asking_again_finds_the_one_decision(
-    cast, quick_steps, sent, replies_only, job_id
-):
+def test_unanswered_request_is_in_doubt_and_a_retry_commits_it(cast, quick_steps, sent, replies_only, job_id):
     a, b, primary, _ = cast.pair()
     a.on["primary has it on disk" if sent == "record" else "ACK received"] = quick_steps
     end = job_id if sent == "record" else "/outcome"
@@ -429,7 +425,7 @@ def test_a_request_that_nobody_answers_is_in_doubt_and_asking_again_finds_the_on
 
 @pytest.mark.parametrize("step", STEPS)
 def test_a_connection_lost_after_any_step_leads_to_one_decision(cast, quick_steps, step, job_id):
-    """Whatever the user hears at first; and what it hears never changes."""
+    """This holds whatever the first response is, and a decision that was reported never changes."""
     a, b, primary, _ = cast.pair()
 
     def loses():
@@ -438,16 +434,16 @@ def test_a_connection_lost_after_any_step_leads_to_one_decision(cast, quick_step
         a.link.down()
 
     a.on[step] = loses
-    ending = Ending(primary.submit, job_id, b"payload").get()
-    assert isinstance(ending, (InDoubt, Outcome))
+    result = Ending(primary.submit, job_id, b"payload").get()
+    assert isinstance(result, (InDoubt, Outcome))
     a.link.heal()
     eventually(lambda: a.client.connected)
     again = asked_again(primary.submit, job_id, b"payload")
     assert isinstance(again, (Aborted, Outcome))
     decided = cast.outcome(job_id)
     assert isinstance(again, Outcome) == (decided.decision == "committed")
-    if isinstance(ending, Outcome):
-        assert ending == decided
+    if isinstance(result, Outcome):
+        assert result == decided
     if decided.decision == "committed":
         assert a.has(job_id, b"payload")
         assert b.has(job_id, b"payload")
@@ -455,8 +451,8 @@ def test_a_connection_lost_after_any_step_leads_to_one_decision(cast, quick_step
         eventually(lambda: not a.copies() and not b.copies())
 
 
-def test_a_primary_that_had_no_reply_to_its_abort_drops_its_copy_though_nobody_asks_again(cast, quick_steps):
-    """Found by seed 5086 of the simulation: it went on leading, and kept the copy for ever."""
+def test_primary_drops_its_copy_after_an_unanswered_abort(cast, quick_steps):
+    """No client retries. In simulation seed 5086, the primary stayed in office and kept the copy forever."""
     a, b = cast.members("a", "b")
     committed, aborted = new_id(), new_id()
     a.primary.submit(committed, b"payload")
@@ -472,8 +468,8 @@ def test_a_primary_that_had_no_reply_to_its_abort_drops_its_copy_though_nobody_a
     held.released.set()
 
 
-def test_a_create_that_nobody_answered_is_found_when_the_next_is_turned_down(cast, job_id):
-    """It had been carried out; "nothing was written" would be a lie, and dropping the copy a loss."""
+def test_unanswered_create_is_found_when_its_retry_is_rejected(cast, job_id):
+    """The create was applied: "nothing was written" would be false, and the copy must stay."""
     a, _, primary = cast.recorded(IMPATIENT_S)
     with when_sent(a.client, job_id, partial(a.link.cut, requests=False)):
         submission = Ending(primary.submit, job_id, b"payload")
@@ -485,7 +481,7 @@ def test_a_create_that_nobody_answered_is_found_when_the_next_is_turned_down(cas
     assert cast.decision(job_id) == "aborted"
 
 
-def test_a_create_that_nobody_answered_before_the_primary_was_deposed_is_in_doubt(cast):
+def test_unanswered_create_of_a_deposed_primary_is_in_doubt(cast):
     a, _, primary = cast.recorded(IMPATIENT_S)
     c, job_id = cast.side("c"), new_id()
     with when_sent(a.client, job_id, partial(a.link.cut, requests=False)):
@@ -500,7 +496,7 @@ def test_a_create_that_nobody_answered_before_the_primary_was_deposed_is_in_doub
     assert isinstance(Ending(primary.submit, job_id, b"payload").get(), Aborted), "by now it can be known"
 
 
-def test_a_primary_that_hears_nothing_answers_no_read(cast, quick_steps, job_id):
+def test_read_at_a_cut_off_primary_is_in_doubt(cast, quick_steps, job_id):
     a, _, primary, _ = cast.pair()
     primary.submit(job_id, b"payload")
     quick_steps()
@@ -515,7 +511,7 @@ def test_a_primary_that_hears_nothing_answers_no_read(cast, quick_steps, job_id)
 
 
 @pytest.mark.parametrize("leaves_record", [True, False], ids=["undecided", "unknown"])
-def test_a_deposed_primary_is_turned_away_at_the_store(cast, leaves_record):
+def test_deposed_primary_is_fenced_by_zookeeper(cast, leaves_record):
     _, b, primary, backup = cast.pair()
     stored, other = new_id(), new_id()
     primary.submit(stored, b"stored")
@@ -546,21 +542,21 @@ def test_a_deposed_backup_acknowledges_nothing(cast, caplog, job_id):
 
 
 @pytest.mark.parametrize("part", ["backs up", "joins"])
-def test_a_retry_at_the_new_primary_keeps_the_copy_that_the_old_one_is_about_to_drop(cast, monkeypatch, part):
-    """The deposed primary is the new one's backup, on the same disk, and both are at the same transaction."""
+def test_deposed_primary_does_not_drop_a_copy_that_a_retry_needs(cast, monkeypatch, part):
+    """The deposed primary is the new one's backup. Both roles handle one transaction on one disk."""
     a, _, old, _ = cast.pair()
     c = cast.side("c")
     job_id = new_id()
     drop, relying = old._discard, []
 
     def relied_on_first(*args):
-        """The retry comes between the old primary's look, which found no record, and the drop."""
+        """Run the retry after the old primary has found no record, and before it drops the copy."""
         cast.publish(job_id, b"payload")
         if part == "joins":
             relying.append(Ending(Backup(a.client, a.disk, cast.epoch(), "a").catch_up))
         else:
             cast.backup(a, cast.epoch())
-        eventlet.sleep(0.3)  # time enough for who doesn't wait its turn to rely on the copy that is here
+        eventlet.sleep(0.3)  # without the lock, the backup would rely on the existing copy by now
         drop(*args)
 
     a.on["primary has it on disk"] = partial(cast.record, c, a)
@@ -582,7 +578,7 @@ def test_a_deposed_primary_leaves_no_copy_of_what_it_could_not_publish(cast):
     assert a.copies() == {}
 
 
-def test_of_two_who_believe_to_lead_only_one_decides(cast):
+def test_only_one_of_two_competing_primaries_decides(cast):
     _, b, old, backup = cast.pair()
     backup.stop()
     ids = [new_id() for _ in range(8)]
@@ -593,16 +589,16 @@ def test_of_two_who_believe_to_lead_only_one_decides(cast):
     new = cast.primary(c, cast.record(c, b))
     assert new.take_over(old.epoch) == []
     for job_id, decision in zip(ids, decisions, strict=True):
-        ending = decision.get()
+        result = decision.get()
         decided = cast.outcome(job_id)
-        assert ending == decided or isinstance(ending, InDoubt)
+        assert result == decided or isinstance(result, InDoubt)
         assert decided.by == ("a" if decided.decision == "aborted" else "c")
         stat = zk.wait(cast.eyes.exists_async(paths.outcome(job_id)), zk.Deadline(20))
         assert stat.version == 0, "created once, never changed"
 
 
 def test_a_decision_is_created_once(cast):
-    """Whoever comes second learns what was decided; also the same primary."""
+    """A second attempt to decide gets the first decision, even if the same primary makes it."""
     _, _, primary, backup = cast.pair()
     backup.stop()
     for first, second in (("committed", "aborted"), ("aborted", "committed")):
@@ -613,8 +609,8 @@ def test_a_decision_is_created_once(cast):
         assert cast.outcome(job_id) == decided
 
 
-def test_a_primary_goes_on_when_only_its_backup_has_changed(cast, job_id):
-    """Its own candidate writes the new epoch, and the store may show it before the candidate tells."""
+def test_primary_continues_when_only_its_backup_has_changed(cast, job_id):
+    """Its own candidate writes the new epoch, and ZooKeeper may show it before the candidate reports it."""
     _, b, primary, backup = cast.pair()
     primary.submit(job_id, b"payload")
     backup.stop()
@@ -627,7 +623,7 @@ def test_a_primary_goes_on_when_only_its_backup_has_changed(cast, job_id):
     assert not b.has(later, b"more")
 
 
-def test_the_ack_of_a_new_backup_counts_although_nobody_has_told_the_primary_of_it_yet(cast):
+def test_new_backups_ack_counts_before_the_primary_is_told_of_it(cast):
     a, _, primary = cast.recorded()
     c, job_id = cast.side("c"), new_id()
     submission = Ending(primary.submit, job_id, b"payload")
@@ -637,7 +633,7 @@ def test_the_ack_of_a_new_backup_counts_although_nobody_has_told_the_primary_of_
     assert c.has(job_id, b"payload")
 
 
-def test_a_decision_goes_on_in_the_next_epoch_of_the_same_primary(cast, job_id):
+def test_commit_continues_in_the_next_epoch_of_the_same_primary(cast, job_id):
     a, _, primary, _ = cast.pair()
     a.on["ACK received"] = partial(cast.change_backup, primary.epoch, None)
     assert primary.submit(job_id, b"payload").decision == "committed"
@@ -648,7 +644,7 @@ def test_a_decision_goes_on_in_the_next_epoch_of_the_same_primary(cast, job_id):
 
 @pytest.mark.parametrize("ack", ["valid", "of an epoch long gone", "missing"])
 @pytest.mark.parametrize("has_copy", [True, False], ids=["has a copy", "lacks it"])
-def test_who_takes_over_settles_what_is_undecided(cast, ack, has_copy, job_id):
+def test_takeover_settles_undecided_transactions(cast, ack, has_copy, job_id):
     a, b = cast.side("a"), cast.side("b")
     long_gone, previous = cast.record(a, b), cast.record(a, b)
     acknowledging = {"valid": previous, "of an epoch long gone": long_gone}.get(ack)
@@ -665,8 +661,8 @@ def test_who_takes_over_settles_what_is_undecided(cast, ack, has_copy, job_id):
     assert cast.payload(job_id) == (b"payload" if acknowledged else b"")
 
 
-def test_who_takes_over_has_its_own_copy_before_it_commits(cast):
-    """Who published may be its backup by now: then the copy that is acknowledged is the only other one."""
+def test_new_primary_saves_its_own_copy_before_it_commits(cast):
+    """The old primary may be the backup by now. Its acknowledged copy is then the only other one."""
     a, b = cast.side("a"), cast.side("b")
     previous, job_id = cast.record(a, None), new_id()
     a.disk.save(job_id, b"payload")
@@ -679,7 +675,11 @@ def test_who_takes_over_has_its_own_copy_before_it_commits(cast):
 
 
 def stopped_while_it_copies(cast):
-    """A backup that is to take over; the epoch that was; the transaction, and its copy in the making."""
+    """Stop a backup in the middle of saving a copy.
+
+    Returns:
+        The backup's participant, its epoch, the job id, and the disk on which the save is blocked.
+    """
     a, b = cast.side("a"), cast.side("b")
     previous, job_id = cast.record(a, b), new_id()
     backup = cast.backup(b, previous)
@@ -690,10 +690,10 @@ def stopped_while_it_copies(cast):
     return b, previous, job_id, held
 
 
-def test_who_takes_over_while_it_still_copies_leaves_no_copy_of_what_it_aborts(cast):
+def test_takeover_during_a_copy_leaves_no_copy_of_what_it_aborts(cast):
     b, previous, job_id, held = stopped_while_it_copies(cast)
     taking_over = Ending(cast.primary(b, cast.record(b, None)).take_over, previous)
-    eventlet.sleep(0.3)  # time enough for who doesn't wait for the copy in the making
+    eventlet.sleep(0.3)  # a takeover that didn't wait for the pending save would finish by now
     held.released.set()
     eventually(lambda: held.saved)
     assert taking_over.get() == []
@@ -701,7 +701,7 @@ def test_who_takes_over_while_it_still_copies_leaves_no_copy_of_what_it_aborts(c
     assert b.copies() == {}
 
 
-def test_who_takes_over_waits_for_no_copy_that_hangs(cast, quick_steps):
+def test_takeover_does_not_wait_for_a_hanging_copy(cast, quick_steps):
     b, previous, job_id, held = stopped_while_it_copies(cast)
     primary = cast.primary(b, cast.record(b, None))
     quick_steps()
@@ -710,15 +710,15 @@ def test_who_takes_over_waits_for_no_copy_that_hangs(cast, quick_steps):
     held.released.set()
 
 
-def test_a_record_that_can_hold_no_decision_stops_no_take_over(cast):
-    """As a curious student's ``create -e /jobs/junk``: below an ephemeral znode nothing can be created."""
+def test_ephemeral_record_does_not_block_a_takeover(cast):
+    """A student might run ``create -e /jobs/junk``. No outcome can be created below an ephemeral znode."""
     a, b = cast.side("a"), cast.side("b")
     previous, job_id = cast.record(a, b), new_id()
     zk.wait(cast.eyes.create_async(paths.job(job_id), b"junk", ephemeral=True), zk.Deadline(20))
     assert cast.primary(b, cast.record(b, None)).take_over(previous) == [job_id]
 
 
-def test_what_is_lost_everywhere_is_said(cast):
+def test_takeover_reports_a_payload_that_it_cannot_recover(cast):
     a, _, primary, _ = cast.pair()
     job_id, kept = new_id(), new_id()
     primary.submit(job_id, b"payload")
@@ -758,7 +758,7 @@ def test_a_copy_is_not_dropped_because_its_record_is_missing(cast):
 
 
 def test_an_acknowledged_upload_survives_the_primary(cast):
-    """The payload is blanked in ZooKeeper first, so the disk is what is proved."""
+    """The payload is blanked in ZooKeeper first, so the data can only come from the disk."""
     a, b = cast.members("a", "b")
     payload, job_id, other = os.urandom(200_000), new_id(), new_id()
     a.primary.submit(job_id, payload)
@@ -801,7 +801,7 @@ def test_a_deposed_primary_is_fenced_and_comes_back_as_the_backup(cast, fault):
     assert b.primary.read(job_id) == b"before"
 
 
-def test_a_session_that_expires_while_its_primary_waits_leaves_one_decision(cast, job_id):
+def test_session_expiry_while_waiting_for_an_ack_leaves_one_decision(cast, job_id):
     a, b = cast.members("a", "b", ack_timeout_s=2.0)
     held = hold(b, b.member.backup)  # so that no ACK comes
     submission = Ending(a.primary.submit, job_id, b"payload")
@@ -811,8 +811,8 @@ def test_a_session_that_expires_while_its_primary_waits_leaves_one_decision(cast
     eventually(lambda: b.member.primary, what="b leads")
     held.released.set()
     assert cast.decision(job_id) == "aborted", "b has settled it before it served"
-    ending = submission.get()
-    assert isinstance(ending, (Aborted, InDoubt))
+    result = submission.get()
+    assert isinstance(result, (Aborted, InDoubt))
     assert b.primary.read(job_id) is None
 
 
@@ -836,7 +836,7 @@ def test_uploads_are_refused_until_the_next_in_line_has_copied_everything(cast):
     assert a.primary.submit(refused, b"now there are").decision == "committed"
 
 
-def test_a_backup_lost_while_a_transaction_waits_is_replaced_and_the_transaction_is_stored(cast, job_id):
+def test_pending_transaction_commits_with_a_replacement_backup(cast, job_id):
     a, b, c = cast.members("a", "b", "c")
     held = hold(b, b.member.backup)
     submission = Ending(a.primary.submit, job_id, b"payload")
@@ -848,27 +848,27 @@ def test_a_backup_lost_while_a_transaction_waits_is_replaced_and_the_transaction
     held.released.set()
 
 
-def test_submissions_while_the_backup_changes_are_stored_or_refused(cast):
-    """Never in doubt, and never fenced: it is one primary all the time."""
+def test_submissions_during_a_backup_change_get_a_definite_result(cast):
+    """None is in doubt or fenced, because the primary stays the same."""
     a, b, _ = cast.members("a", "b", "c")
-    endings = {}
+    results = {}
     pool = eventlet.GreenPool()
 
     def submit():
         for _ in range(15):
             job_id = new_id()
-            endings[job_id] = Ending(a.primary.submit, job_id, job_id.encode()).get()
+            results[job_id] = Ending(a.primary.submit, job_id, job_id.encode()).get()
             eventlet.sleep(0.02)
 
     for _ in range(3):
         pool.spawn_n(submit)
-    eventually(lambda: len(endings) > 6)
+    eventually(lambda: len(results) > 6)
     expire(b.client, cast.place.hosts)
     pool.waitall()
-    assert {type(ending) for ending in endings.values()} <= {Outcome, NoBackup, Aborted}
-    for job_id, ending in endings.items():
-        assert (cast.decision(job_id) == "committed") == isinstance(ending, Outcome)
-        assert a.has(job_id, job_id.encode()) == isinstance(ending, Outcome)
+    assert {type(result) for result in results.values()} <= {Outcome, NoBackup, Aborted}
+    for job_id, result in results.items():
+        assert (cast.decision(job_id) == "committed") == isinstance(result, Outcome)
+        assert a.has(job_id, job_id.encode()) == isinstance(result, Outcome)
 
 
 def test_nothing_is_served_before_everything_is_settled(cast, monkeypatch):
@@ -890,8 +890,10 @@ def test_nothing_is_served_before_everything_is_settled(cast, monkeypatch):
     eventually(lambda: b.member.primary)
 
 
-def test_a_taking_over_that_fails_is_tried_again_and_counts_the_same_acks(cast, monkeypatch, job_id):
-    """Meanwhile a backup is recorded, so the epoch before is no longer the one that was ended."""
+def test_failed_takeover_is_retried_and_accepts_the_same_acks(cast, monkeypatch, job_id):
+    """A backup is recorded between the attempts, so the previous epoch is not the one that the takeover
+    ended.
+    """
     a, b = cast.members("a", "b")
     c = cast.side("c")
     previous = cast.epoch()
@@ -925,13 +927,13 @@ def test_a_member_whose_disk_fails_while_it_joins_tries_again(cast, monkeypatch)
         eventually(lambda: c.member._candidate.seat)
         eventlet.sleep(0.2)
         assert cast.epoch().backup is None, "not ready, so not recorded"
-    c.member._candidate._reconciler.wake()  # the next look, which comes by itself within seconds
+    c.member._candidate._reconciler.wake()  # outside tests, a periodic recheck does this within seconds
     cast.wait_for_pair(a, c)
     assert list(c.copies().values()) == [b"payload"]
 
 
-def test_a_pair_goes_on_when_the_zookeeper_leader_is_lost(cast, servers, job_id):
-    """What is kept meanwhile is judged under many faults in tests/unit/simulation."""
+def test_pair_survives_the_loss_of_the_zookeeper_leader(cast, servers, job_id):
+    """tests/unit/simulation checks under many faults that no data is lost meanwhile."""
     a, _ = cast.members("a", "b")
     primary = a.primary
     primary.submit(job_id, b"before")
@@ -943,7 +945,7 @@ def test_a_pair_goes_on_when_the_zookeeper_leader_is_lost(cast, servers, job_id)
 # --- forgetting ---------------------------------------------------------------------------------------------
 
 
-def test_only_old_settled_records_are_forgotten_and_never_an_undecided_one(cast, monkeypatch):
+def test_only_old_settled_records_are_forgotten(cast, monkeypatch):
     a, b, primary, backup = cast.pair()
     undecided = new_id()
     backup.stop()
@@ -977,7 +979,7 @@ def test_only_old_settled_records_are_forgotten_and_never_an_undecided_one(cast,
     assert len(cast.jobs()) == 4, "a deposed primary forgets nothing"
 
 
-def test_a_primary_forgets_now_and_then(cast, monkeypatch):
+def test_primary_forgets_old_records_periodically(cast, monkeypatch):
     _, _, primary, _ = cast.pair()
     monkeypatch.setattr("app.consistency.engine.transactions.KEEP_LAST", 2)
     monkeypatch.setattr("app.consistency.engine.transactions.KEEP_S", 0.0)

@@ -1,4 +1,4 @@
-"""The quorum's contract: each test is one promise, under the fault that would break it."""
+"""These tests check each guarantee of the quorum register under a fault that threatens it."""
 
 from itertools import combinations
 
@@ -21,7 +21,7 @@ QUORUMS = list(combinations(ALL, 3))
 
 @pytest.fixture
 def cast(place):
-    """Five replicas online, and the object created."""
+    """Yield five online replicas on which the object has been created."""
     cast = Cast(place)
     assert cast.register().create()
     yield cast
@@ -30,36 +30,39 @@ def cast(place):
 
 @pytest.fixture
 def replicas(cast):
+    """Return replica access with a hook before each store."""
     return cast.replicas()
 
 
 @pytest.fixture
 def exactly_those(monkeypatch):
-    """A read of chosen replicas waits for them, also on a busy machine where they are late: no others."""
+    """Turn off hedging, so that a read uses exactly the chosen replicas even on a busy machine."""
     monkeypatch.setattr("app.consistency.quorum._HEDGE_S", 1000.0)
 
 
 def everywhere(cast, value):
-    """Written, and no store still on its way."""
+    """Write a value, and wait until all five replicas hold it."""
     cast.register().write(value)
     eventually(lambda: cast.values() == [value] * 5, what="all five replicas")
 
 
 def every_read(cast):
-    """What is read by each of the ten possible quorums."""
+    """Return the set of values that the ten possible read quorums return."""
     return {cast.register(choose=Asking(*quorum)).read().value for quorum in QUORUMS}
 
 
 def is_judged(recorder, outcome):
+    """Assert that the linearizability checker gives this outcome, and return True."""
     verdict = check_register(recorder.history().operations)
     assert verdict.outcome == outcome, verdict.sentence
     return True
 
 
-# --- the notes' counterexample ---------------------------------------------------------------------------
+# --- the naive version's counterexample ------------------------------------------------------------------
 
 
 def three_writes_that_miss_different_replicas(cast, register):
+    """Write v1, then v2 without replicas 2 and 3, then v3 without replicas 1 and 4."""
     register.write(b"v1")
     with cast.without(2, 3):
         register.write(b"v2")
@@ -67,13 +70,13 @@ def three_writes_that_miss_different_replicas(cast, register):
         register.write(b"v3")
 
 
-def test_a_read_by_the_notes_returns_a_value_that_a_completed_write_had_replaced(cast):
+def test_naive_read_returns_an_overwritten_value(cast):
     register = cast.notes()
     three_writes_that_miss_different_replicas(cast, register)
     assert register.read().value == b"v2"  # it asks 1, 2 and 3, whose znodes have been written equally often
 
 
-def test_the_same_sequence_is_read_right_by_the_quorum(cast):
+def test_quorum_read_returns_the_latest_value_after_the_same_writes(cast):
     register = cast.register(choose=Asking(1, 2, 3))
     three_writes_that_miss_different_replicas(cast, register)
     assert register.read().value == b"v3"
@@ -84,14 +87,14 @@ def test_the_same_sequence_is_read_right_by_the_quorum(cast):
 
 
 @pytest.mark.usefixtures("exactly_those")
-def test_a_host_that_dies_takes_its_replica_offline_and_leaves_its_data_which_is_stale_when_it_is_back(cast):
+def test_replica_of_a_dead_host_keeps_its_data_and_returns_stale(cast):
     register = cast.register(choose=Asking(1, 2, 3))
     everywhere(cast, b"v1")
     cast.links[5].down()
     expire(cast.sessions[5], cast.place.hosts)
     eventually(lambda: cast.owner(5) is None, what="the end of its session")
     newer = register.write(b"v2")
-    register.close()  # its store at the fifth would wait for the connection, and arrive
+    register.close()  # otherwise its store to replica 5 would arrive after the reconnect
     assert cast.held()[5].value == b"v1"
     cast.heal(5)
     cast.until_online(5)
@@ -100,7 +103,7 @@ def test_a_host_that_dies_takes_its_replica_offline_and_leaves_its_data_which_is
     eventually(lambda: cast.held()[5].value == b"v2", what="the write-back")
 
 
-def test_a_replica_answers_nothing_while_its_host_is_dead_although_its_data_is_there(cast):
+def test_replica_is_offline_while_its_host_is_dead(cast):
     before = cast.znodes()
     cast.dies(1)
     assert before[1] is not None
@@ -109,14 +112,14 @@ def test_a_replica_answers_nothing_while_its_host_is_dead_although_its_data_is_t
     assert cast.znodes() == before
 
 
-def test_a_store_replaces_only_what_was_looked_at(cast, replicas):
+def test_store_is_conditional_on_the_znode_version(cast, replicas):
     found = replicas.read(1, zk.Deadline(20))
     assert replicas.store(1, b"theirs", found.znode_version, zk.Deadline(20)) == found.znode_version + 1
     assert replicas.store(1, b"ours", found.znode_version, zk.Deadline(20)) is None
     assert cast.znodes()[1][0] == b"theirs"
 
 
-def test_nothing_is_queued_for_a_replica_that_can_not_be_reached(cast, replicas):
+def test_nothing_is_queued_for_an_unreachable_replica(cast, replicas):
     """kazoo would send it on reconnecting: a store that was reported offline would happen after all."""
     before = cast.znodes()
     with cast.without(1):
@@ -126,7 +129,7 @@ def test_nothing_is_queued_for_a_replica_that_can_not_be_reached(cast, replicas)
     assert cast.znodes() == before
 
 
-def test_a_replica_whose_data_is_lost_is_offline_does_not_vote_and_is_never_made_again(cast):
+def test_deleted_replica_is_offline_and_is_never_recreated(cast):
     register = cast.register()
     version = register.write(b"v1")
     cast.director.delete_async(paths.replica(OBJECT, 2)).get(timeout=20)
@@ -167,7 +170,7 @@ def test_a_read_of_what_w_replicas_hold_writes_nothing(cast):
     assert cast.znodes() == before
 
 
-def test_a_read_asks_others_when_one_that_it_chose_is_dead_cut_off_or_slow(cast):
+def test_read_asks_other_replicas_when_chosen_ones_are_dead_or_cut_off(cast):
     version = cast.register().write(b"v1")
     cast.dies(1)
     cast.links[2].cut()
@@ -178,7 +181,7 @@ def test_a_read_asks_others_when_one_that_it_chose_is_dead_cut_off_or_slow(cast)
 # --- writing ---------------------------------------------------------------------------------------------
 
 
-def test_a_write_commits_although_two_hosts_die_between_its_first_and_its_third_ack(cast, replicas):
+def test_write_commits_although_two_hosts_die_after_the_first_ack(cast, replicas):
     cast.register().write(b"v1")
     acks = []
 
@@ -197,7 +200,7 @@ def test_a_write_commits_although_two_hosts_die_between_its_first_and_its_third_
 
 
 @pytest.mark.parametrize("dying", [(1, 3, 5), ALL], ids=["before it looks", "before its first store"])
-def test_with_fewer_than_w_hosts_alive_a_write_is_refused_and_nothing_is_written(cast, replicas, dying):
+def test_write_with_fewer_than_w_live_hosts_is_refused_without_effect(cast, replicas, dying):
     everywhere(cast, b"v1")
     before = cast.znodes()
     if dying == ALL:
@@ -212,7 +215,10 @@ def test_with_fewer_than_w_hosts_alive_a_write_is_refused_and_nothing_is_written
 
 
 def in_doubt_at(cast, *reached, value=b"v2"):
-    """A write whose other hosts die under it, after it has looked and before it stores; they return."""
+    """Make a write that reaches only these replicas, and return its versioned value.
+
+    The other hosts die after the write has read their versions and before it stores. Then they restart.
+    """
     replicas = cast.replicas()
     replicas.before_store = lambda index: None if index in reached else cast.dies(index)
     with pytest.raises(InDoubt) as doubt:
@@ -224,7 +230,7 @@ def in_doubt_at(cast, *reached, value=b"v2"):
     return doubt.value.ask_again
 
 
-def test_with_fewer_than_w_acks_a_write_is_in_doubt_never_undone_and_can_be_rolled_forward(cast):
+def test_write_with_fewer_than_w_acks_is_in_doubt_and_can_roll_forward(cast):
     everywhere(cast, b"v1")
     doubtful = in_doubt_at(cast, 1, 4)
     assert cast.values() == [b"v2", b"v1", b"v1", b"v2", b"v1"]
@@ -234,7 +240,7 @@ def test_with_fewer_than_w_acks_a_write_is_in_doubt_never_undone_and_can_be_roll
 
 
 @pytest.mark.usefixtures("exactly_those")
-def test_rolling_forward_what_a_newer_write_has_replaced_changes_nothing(cast):
+def test_rolling_forward_a_superseded_write_changes_nothing(cast):
     cast.register().write(b"v1")
     doubtful = in_doubt_at(cast, 2)
     newer = cast.register(choose=Asking(2, 3, 4)).write(b"v3")
@@ -244,7 +250,7 @@ def test_rolling_forward_what_a_newer_write_has_replaced_changes_nothing(cast):
 
 
 @pytest.mark.usefixtures("exactly_those")
-def test_a_write_in_doubt_and_the_same_clients_next_one_never_share_a_version(cast, replicas):
+def test_write_in_doubt_and_the_next_write_never_share_a_version(cast, replicas):
     register = cast.register(replicas, choose=Asking(3, 4, 5))
     register.write(b"v1")
     replicas.before_store = lambda index: None if index == 1 else cast.dies(index)
@@ -260,7 +266,7 @@ def test_a_write_in_doubt_and_the_same_clients_next_one_never_share_a_version(ca
     assert every_read(cast) == {max(doubtful, Versioned(version, b"v3"), key=lambda held: held.version).value}
 
 
-def test_a_store_that_happened_and_whose_answer_was_lost_counts_once_it_is_seen(cast, replicas):
+def test_store_with_a_lost_reply_counts_once_it_is_read_back(cast, replicas):
     everywhere(cast, b"v1")
 
     def deafened(index):
@@ -280,7 +286,7 @@ def test_a_store_that_happened_and_whose_answer_was_lost_counts_once_it_is_seen(
     assert every_read(cast) == {b"v2"}
 
 
-def test_a_write_whose_answers_are_all_lost_is_in_doubt_and_was_not_refused(cast, replicas):
+def test_write_with_all_replies_lost_is_in_doubt(cast, replicas):
     everywhere(cast, b"v1")
     replicas.before_store = lambda index: cast.links[index].cut(requests=False)
     with pytest.raises(InDoubt) as doubt:
@@ -291,7 +297,7 @@ def test_a_write_whose_answers_are_all_lost_is_in_doubt_and_was_not_refused(cast
     assert every_read(cast) == {b"v2"}, "it had happened"
 
 
-def test_the_largest_value_that_is_admitted_fits(cast):
+def test_largest_allowed_value_fits(cast):
     register, largest = cast.register(), b"x" * zk.MAX_ZNODE_BYTES
     register.write(largest)
     assert register.read().value == largest
@@ -305,7 +311,7 @@ def test_an_object_is_created_whole_in_one_transaction(cast):
     assert None not in found
 
 
-def test_an_object_created_by_two_at_once_is_one_object(cast):
+def test_concurrent_creates_make_one_object(cast):
     clients = (cast.place.client(), cast.place.client())
     registers = [cast.register(Replicas("twice", [client] * 5)) for client in clients]
     for creating in [eventlet.spawn(register.create) for register in registers]:
@@ -315,7 +321,7 @@ def test_an_object_created_by_two_at_once_is_one_object(cast):
     assert registers[1].read() == Versioned(version, b"v1")
 
 
-def test_what_begins_while_the_network_is_away_for_a_moment_waits_for_it(cast):
+def test_operations_wait_out_a_short_network_outage(cast):
     version = cast.register().write(b"v1")
     with cast.without(1, 2, 3):
         reading = eventlet.spawn(cast.register().read)
@@ -338,7 +344,7 @@ def test_a_slow_replica_is_not_waited_for(cast, replicas):
     eventually(lambda: cast.held()[5].value == b"v1", what="the slow one's store")
 
 
-def test_after_two_writes_at_once_all_reads_agree(cast):
+def test_all_reads_agree_after_two_concurrent_writes(cast):
     for number in range(5):
         values = [b"left %d" % number, b"right %d" % number]
         writing = [eventlet.spawn(cast.register().write, value) for value in values]
@@ -350,10 +356,11 @@ def test_after_two_writes_at_once_all_reads_agree(cast):
 
 
 def another_session(client, before):
+    """Wait until the client has a session other than ``before``."""
     eventually(lambda: zk.session_id(client) not in (None, before), what="another session")
 
 
-def test_an_expired_session_of_who_asks_costs_nothing_that_was_written(cast):
+def test_client_session_expiry_loses_no_write(cast):
     recorder = Recorder()
     write, read = recorded(recorder, "client", cast.register())
     for index in ALL:
@@ -367,7 +374,7 @@ def test_an_expired_session_of_who_asks_costs_nothing_that_was_written(cast):
     assert is_judged(recorder, "held")
 
 
-def test_a_host_whose_session_expired_serves_its_old_data_under_the_next_one(cast):
+def test_host_serves_its_old_data_after_session_expiry(cast):
     everywhere(cast, b"v1")
     before, data = cast.owner(3), cast.znodes()[3]
     expire(cast.sessions[3], cast.place.hosts)
@@ -377,7 +384,7 @@ def test_a_host_whose_session_expired_serves_its_old_data_under_the_next_one(cas
     assert isinstance(cast.replicas().read(3, zk.Deadline(20)), ZnodeValue)
 
 
-def test_a_host_that_comes_back_replaces_its_former_life_and_does_not_wait_for_its_end(place, cast):
+def test_restarted_host_replaces_its_former_session_without_waiting(place, cast):
     cast.dies(1)
     path = paths.host(1)
     former = place.client()
@@ -387,7 +394,7 @@ def test_a_host_that_comes_back_replaces_its_former_life_and_does_not_wait_for_i
     assert zk.session_id(former) != cast.owner(1)
 
 
-def test_a_host_waits_for_a_foreign_owner_to_end(place, cast):
+def test_host_waits_until_another_owners_session_ends(place, cast):
     cast.dies(1)
     foreign, heir = place.client(), place.client()
     path = paths.host(1)
@@ -403,7 +410,7 @@ def test_a_host_waits_for_a_foreign_owner_to_end(place, cast):
 # --- the servers' own faults -----------------------------------------------------------------------------
 
 
-def test_a_load_is_linearizable_while_a_server_is_cut_from_its_leader_and_its_clients_are_not(cast, servers):
+def test_workload_is_linearizable_under_partition_and_leader_crash(cast, servers):
     follower = follower_of(servers)
     recorder = Recorder()
     lagging = cast.client_of(follower.hosts)
@@ -428,11 +435,11 @@ def test_a_load_is_linearizable_while_a_server_is_cut_from_its_leader_and_its_cl
     assert is_judged(recorder, "held")
 
 
-def test_a_replica_read_through_a_server_that_lags_is_new_where_a_plain_get_is_stale(cast, servers):
+def test_replica_read_through_a_lagging_server_is_never_stale(cast, servers):
     follower = follower_of(servers)
     others = ",".join(status.hosts for status in servers.status() if status.index != follower.index)
     ahead, lagging = cast.client_of(others), cast.client_of(follower.hosts)
-    cast.dies(1)  # its host's session may be the follower's; this one's is not:
+    cast.dies(1)  # its host may be connected to the follower, so use a session on another server
     zk.wait(ahead.create_async(paths.host(1), b"elsewhere", ephemeral=True), zk.Deadline(20))
     old = cast.register().write(b"v1")
     new = Versioned(Version(old.counter + 1, "new"), b"v2")
@@ -448,12 +455,16 @@ def test_a_replica_read_through_a_server_that_lags_is_new_where_a_plain_get_is_s
     assert isinstance(found, NoReply) or found == ZnodeValue(encode(new), found.znode_version)
 
 
-# --- the notes' rollback ---------------------------------------------------------------------------------
+# --- the naive rollback ----------------------------------------------------------------------------------
 
 
 def a_story_with_a_rollback(cast, between, full):
-    """v1 is written; three hosts die, and a write reaches only 1 and 2. Then, before it gives up, the three
-    are back, and somebody else reads, or writes."""
+    """Run a write that reaches too few replicas, and return the recorder with the history.
+
+    After v1 is written, three hosts die and a write reaches only replicas 1 and 2. Before the writer gives
+    up, the three hosts return and another client reads or writes, as ``between`` selects. ``full`` selects
+    the correct version instead of the naive one.
+    """
     recorder = Recorder()
     replicas = cast.replicas()
     if full:
@@ -472,7 +483,7 @@ def a_story_with_a_rollback(cast, between, full):
         recorded_read(recorder, "somebody", OBJECT, action)
 
     def meanwhile(index):
-        """Steps in once: before the rollback's first store, or as soon as the full write has nobody left."""
+        """Run once: before the naive rollback's first store, or when the correct write runs out of hosts."""
         if len(replicas.answered) >= 2:
             replicas.before_store = lambda index: None
             cast.returns(3, 4, 5)
@@ -496,5 +507,5 @@ def a_story_with_a_rollback(cast, between, full):
 
 @pytest.mark.parametrize("between", ["read", "write"])
 @pytest.mark.parametrize("full", [False, True], ids=["rolled back", "left in doubt"])
-def test_the_naive_rollback_is_convicted_and_a_write_that_stays_in_doubt_is_not(cast, between, full):
+def test_naive_rollback_violates_linearizability_but_in_doubt_does_not(cast, between, full):
     assert is_judged(a_story_with_a_rollback(cast, between, full), "held" if full else "violated")

@@ -1,4 +1,4 @@
-"""Runs keep to their own corner, leave nothing behind, and sweep only what nobody owns any more."""
+"""These tests check that demo runs are isolated, leave nothing behind, and sweep only ownerless roots."""
 
 import time
 from contextlib import closing, contextmanager
@@ -25,52 +25,53 @@ pytestmark = pytest.mark.usefixtures("no_trouble")
 
 @contextmanager
 def opened(place, name="easy", link=None):
-    """A run within the test's own corner, so that it sweeps nobody else's."""
+    """Yield an open run inside the test's own chroot, so that it sweeps no other test's runs."""
     with closing(Run(place.client(link), name)) as run:
         run.open()
         yield run
 
 
 def exists(client, path):
+    """Sync, and return the znode's stat, or None if it doesn't exist."""
     return zk.wait(synced(client).exists_async(path), zk.Deadline(STEP_S))
 
 
 def abandoned(client):
-    """What a killed run leaves: a root with something in it, and no owner."""
+    """Create what a killed run leaves, a non-empty root without an owner, and return its path."""
     root = paths.run("killed-1")
     zk.ensure(client, (f"{root}/nodes", f"{root}/objects/x/replica_1"), zk.Deadline(STEP_S))
     return root
 
 
-def test_two_runs_at_once_see_nothing_of_each_other(place, watching):
-    with opened(place) as one:
-        with opened(place) as other:
-            assert one.chroot != other.chroot
+def test_concurrent_runs_are_isolated(place, watching):
+    with opened(place) as first:
+        with opened(place) as second:
+            assert first.chroot != second.chroot
             connect = partial(zk.connect, place.hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30)
-            corners = [connect(chroot=place.chroot + run.chroot) for run in (one, other)]
-            for number, corner in enumerate(corners):
-                publish(corner, {"chunk_size": number + 1})
-            for number, corner in enumerate(corners):
-                data, _ = zk.wait(corner.get_async(paths.CONFIG), zk.Deadline(STEP_S))
+            clients = [connect(chroot=place.chroot + run.chroot) for run in (first, second)]
+            for number, client in enumerate(clients):
+                publish(client, {"chunk_size": number + 1})
+            for number, client in enumerate(clients):
+                data, _ = zk.wait(client.get_async(paths.CONFIG), zk.Deadline(STEP_S))
                 assert data == b'{"chunk_size":%d}' % (number + 1)
-                zk.disconnect(corner)
-        assert listed(watching, paths.DEMOS) == [one.id]
-        assert exists(watching, one.chroot + paths.CONFIG)
+                zk.disconnect(client)
+        assert listed(watching, paths.DEMOS) == [first.id]
+        assert exists(watching, first.chroot + paths.CONFIG)
     assert listed(watching, paths.DEMOS) == []
 
 
-def test_a_runs_name_can_be_read_and_is_owned_at_once(place, watching):
+def test_run_has_a_readable_id_and_an_owner_once_opened(place, watching):
     with opened(place, "hard") as run:
         assert run.id.startswith("hard-")
         assert exists(watching, run.chroot + paths.OWNER).ephemeralOwner == zk.session_id(run._client)
 
 
-def test_closing_removes_everything_however_deep_and_wide(place, watching):
+def test_closing_removes_a_deep_and_wide_tree(place, watching):
     with opened(place) as run:
         phases = [f"{run.chroot}/jobs/job-{job}/map" for job in range(3)]
         zk.ensure(watching, tuple(phases), zk.Deadline(GENEROUS_S))
-        made = [watching.create_async(f"{phase}/task_{task}") for phase in phases for task in range(50)]
-        for result in made:
+        creates = [watching.create_async(f"{phase}/task_{task}") for phase in phases for task in range(50)]
+        for result in creates:
             zk.wait(result, zk.Deadline(GENEROUS_S))
     assert listed(watching, paths.DEMOS) == []
     assert run._heart.dead
@@ -81,9 +82,7 @@ def test_closing_a_run_that_was_never_opened_is_harmless(place):
     Run(place.client(), "easy").close()
 
 
-def test_an_ownerless_root_is_left_alone_for_a_minute_and_then_swept_with_all_that_is_in_it(
-    place, monkeypatch, watching
-):
+def test_ownerless_root_is_swept_only_after_a_minute(place, monkeypatch, watching):
     root = abandoned(watching)
     with opened(place):
         assert exists(watching, root)
@@ -95,13 +94,13 @@ def test_an_ownerless_root_is_left_alone_for_a_minute_and_then_swept_with_all_th
         assert listed(watching, paths.DEMOS) == [run.id]
 
 
-def test_a_root_that_vanishes_while_it_is_looked_at_is_passed_over(place, monkeypatch):
+def test_sweep_skips_a_root_that_vanishes_meanwhile(place, monkeypatch):
     with opened(place) as run:
         zk.ensure(run._client, (paths.run("ghost"),), zk.Deadline(STEP_S))
-        answer = run._client.get_children_async(paths.DEMOS)
-        assert "ghost" in zk.wait(answer, zk.Deadline(STEP_S))
+        listing = run._client.get_children_async(paths.DEMOS)
+        assert "ghost" in zk.wait(listing, zk.Deadline(STEP_S))
         zk.wait(run._client.delete_async(paths.run("ghost")), zk.Deadline(STEP_S))
-        monkeypatch.setattr(run._client, "get_children_async", lambda path: answer)
+        monkeypatch.setattr(run._client, "get_children_async", lambda path: listing)
         assert sweep(run._client, run.chroot) == []
         monkeypatch.undo()
 
@@ -116,7 +115,7 @@ def test_an_owned_root_is_never_swept_however_old(place, monkeypatch, watching):
             assert listed(watching, paths.DEMOS) == sorted([old.id, new.id])
 
 
-def test_a_killed_run_is_swept_and_hears_of_it_quietly_if_it_was_only_cut_off(place, monkeypatch, caplog):
+def test_disconnected_run_is_swept_and_logs_it_after_reconnecting(place, monkeypatch, caplog):
     monkeypatch.setattr(runs, "ORPHANED_AFTER_S", 0.2)
     monkeypatch.setattr(runs, "_HEARTBEAT_S", 0.1)
     link, watching = place.link(), place.client()
@@ -131,7 +130,7 @@ def test_a_killed_run_is_swept_and_hears_of_it_quietly_if_it_was_only_cut_off(pl
         assert not exists(watching, lost.chroot)
 
 
-def test_a_living_owner_takes_its_root_again_after_its_session_has_expired(place, monkeypatch):
+def test_owner_reclaims_its_root_after_session_expiry(place, monkeypatch):
     monkeypatch.setattr(runs, "_HEARTBEAT_S", 0.2)
     link, watching = place.link(), place.client()
     with opened(place, link=link) as run:
@@ -146,14 +145,14 @@ def test_a_living_owner_takes_its_root_again_after_its_session_has_expired(place
         eventually(lambda: run.silent_s == 0.0)
 
 
-def test_a_living_owner_touches_its_root_now_and_then(place, monkeypatch, watching):
+def test_owner_touches_its_root_periodically(place, monkeypatch, watching):
     monkeypatch.setattr(runs, "_HEARTBEAT_S", 0.1)
     with opened(place) as run:
         before = exists(watching, run.chroot).version
         eventually(lambda: exists(watching, run.chroot).version > before + 2)
 
 
-def test_silence_counts_from_the_loss_and_ends_with_it(place, link):
+def test_silence_counts_from_the_disconnect_and_resets_on_reconnect(place, link):
     with opened(place, link=link) as run:
         assert run.silent_s == 0.0
         with cut(link, down=True):
@@ -163,7 +162,7 @@ def test_silence_counts_from_the_loss_and_ends_with_it(place, link):
         eventually(lambda: run.silent_s == 0.0)
 
 
-def test_silence_is_counted_from_the_first_loss_not_from_the_expiry_that_follows(place):
+def test_silence_counts_from_the_disconnect_not_from_the_expiry(place):
     run = Run(place.client(), "easy")
     run._silence._on_state(KazooState.SUSPENDED)
     eventlet.sleep(0.1)
@@ -171,7 +170,7 @@ def test_silence_is_counted_from_the_first_loss_not_from_the_expiry_that_follows
     assert run.silent_s >= 0.1
 
 
-def test_a_store_that_falls_silent_while_a_run_sweeps_is_said_in_one_line(place, monkeypatch, link):
+def test_cut_during_the_opening_sweep_raises_unreachable(place, monkeypatch, link):
     run = Run(place.client(link), "easy")
     hold = run._hold
 
@@ -190,7 +189,7 @@ def test_a_store_that_falls_silent_while_a_run_sweeps_is_said_in_one_line(place,
         run.close()
 
 
-def test_what_can_not_be_removed_at_the_end_is_left_for_the_next_run(place, monkeypatch, link, watching):
+def test_root_that_close_cannot_remove_is_swept_by_the_next_run(place, monkeypatch, link, watching):
     run = Run(place.client(link), "easy")
     run.open()
     with cut(link):
@@ -206,7 +205,7 @@ def test_what_can_not_be_removed_at_the_end_is_left_for_the_next_run(place, monk
 
 
 def always_one_more(monkeypatch, client, root, times):
-    """Whenever the tree has been listed, somebody adds to it."""
+    """Add a znode to the tree after each of the next ``times`` listings."""
     list_tree, left = zk.subtree, iter(range(times))
 
     def then_one_more(*arguments):
@@ -226,7 +225,7 @@ def test_a_child_that_appears_after_the_tree_was_listed_is_removed_too(client, m
     assert not exists(client, root)
 
 
-def test_removing_against_who_never_stops_adding_ends_with_the_deadline(client, monkeypatch):
+def test_remove_stops_at_the_deadline_if_children_keep_appearing(client, monkeypatch):
     root = abandoned(client)
     always_one_more(monkeypatch, client, root, times=1_000_000)
     began = time.monotonic()
@@ -235,30 +234,30 @@ def test_removing_against_who_never_stops_adding_ends_with_the_deadline(client, 
     assert time.monotonic() - began < GENEROUS_S
 
 
-def test_a_quiet_tree_is_removed_in_one_pass(client, monkeypatch):
+def test_unchanging_tree_is_removed_in_one_pass(client, monkeypatch):
     root = abandoned(client)
     monkeypatch.setattr(zk, "subtree", Mock(wraps=zk.subtree))
     remove(client, root, zk.Deadline(GENEROUS_S))
     assert [call.args[1] for call in zk.subtree.call_args_list] == [[root]]
 
 
-def test_what_another_has_removed_after_the_tree_was_listed_is_gone_too(place, monkeypatch):
+def test_remove_tolerates_a_znode_deleted_after_the_listing(place, monkeypatch):
     client, list_tree = place.client(), zk.subtree
     root = abandoned(client)
 
-    def with_a_ghost(one, roots, deadline):
-        return [f"{root}/nodes/ghost", *list_tree(one, roots, deadline)]
+    def with_a_ghost(session, roots, deadline):
+        return [f"{root}/nodes/ghost", *list_tree(session, roots, deadline)]
 
     monkeypatch.setattr(zk, "subtree", with_a_ghost)
     remove(client, root, zk.Deadline(GENEROUS_S))
     assert not exists(client, root)
 
 
-def test_removing_what_is_not_there_is_done_at_once(place):
+def test_removing_a_missing_root_succeeds(place):
     remove(place.client(), paths.run("none"), zk.Deadline(STEP_S))
 
 
-def test_removing_goes_on_after_a_lost_connection(place, link):
+def test_remove_continues_after_a_lost_connection(place, link):
     client = place.client(link)
     root = abandoned(client)
     link.down()

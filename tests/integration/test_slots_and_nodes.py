@@ -1,4 +1,4 @@
-"""Replica slots and membership on a real ensemble: taken by whoever is there, free with their session."""
+"""These tests check replica slots and membership: a live worker holds them until its session ends."""
 
 import eventlet
 
@@ -12,25 +12,26 @@ from tests.conftest import STEADY_SESSION_S, eventually, listed
 
 
 def slot(place, name, client=None):
+    """Start and return a Slot that claims a replica index for the worker with this name."""
     return place.started(Slot(client or place.client(), name, lambda: None))
 
 
-def test_by_number_a_worker_takes_its_own_slot_and_the_lowest_only_where_that_is_taken(place):
-    """As in a classroom."""
+def test_worker_takes_its_numbered_slot_or_else_the_lowest_free_one(place):
+    """Classrooms assign slots this way."""
     names = ("worker-3", "again-3", "worker-5", "another")
     numbers = []
     for name in names:
-        one = place.started(Slot(place.client(), name, lambda: None, by_number=True))
-        numbers.append(eventually(lambda one=one: one.number))
+        holder = place.started(Slot(place.client(), name, lambda: None, by_number=True))
+        numbers.append(eventually(lambda holder=holder: holder.number))
     assert numbers == [3, 1, 5, 2]
 
 
-def test_a_sixth_worker_waits_for_a_slot_and_takes_the_one_that_falls_free(place):
+def test_sixth_worker_waits_and_takes_the_first_freed_slot(place):
     dying = place.client()
     first = slot(place, "worker-0", dying)
     eventually(lambda: first.number == 1)
     others = [slot(place, f"worker-{number}") for number in range(1, 5)]
-    eventually(lambda: sorted(one.number or 0 for one in others) == [2, 3, 4, 5])
+    eventually(lambda: sorted(holder.number or 0 for holder in others) == [2, 3, 4, 5])
     spare = slot(place, "spare")
     eventlet.sleep(0.3)
     assert spare.number is None
@@ -48,15 +49,16 @@ def test_a_slot_that_a_former_session_left_behind_is_freed_at_once(place):
     again = slot(place, "worker-1")
 
     assert eventually(lambda: again.number) == 1, "it would take another's, where that one is away"
-    looker = place.client()
-    eventually(lambda: len(listed(looker, paths.HOSTS)) == 1)
+    observer = place.client()
+    eventually(lambda: len(listed(observer, paths.HOSTS)) == 1)
 
 
-def test_with_one_in_a_new_session_no_second_is_taken_where_another_has_the_former(place):
+def test_worker_that_holds_a_slot_takes_no_second_one(place):
+    """Its new session holds one slot, and another worker has taken its former slot."""
     client, other = place.client(), place.client()
     for owner, index in ((other, 2), (client, 3)):
-        made = owner.create_async(paths.host(index), f"of {index}".encode(), ephemeral=True)
-        zk.wait(made, zk.Deadline(20))
+        request = owner.create_async(paths.host(index), f"of {index}".encode(), ephemeral=True)
+        zk.wait(request, zk.Deadline(20))
     again = Slot(client, "worker-1", lambda: None)
     again.number = 2
 
@@ -66,12 +68,12 @@ def test_with_one_in_a_new_session_no_second_is_taken_where_another_has_the_form
     assert listed(other, paths.HOSTS) == ["2", "3"]
 
 
-def test_a_connection_that_breaks_while_a_worker_looks_for_its_slot_costs_nothing(place, link, monkeypatch):
+def test_slot_survives_a_disconnect_during_the_slot_check(place, link, monkeypatch):
     client = place.client(link, STEADY_SESSION_S)
-    one = slot(place, "worker-1", client)
-    eventually(lambda: one.number == 1)
-    one.stop()
-    made = zk.wait(client.exists_async(paths.host(1)), zk.Deadline(20))
+    holder = slot(place, "worker-1", client)
+    eventually(lambda: holder.number == 1)
+    holder.stop()
+    stat = zk.wait(client.exists_async(paths.host(1)), zk.Deadline(20))
 
     def breaks(*args, children=nodes.children):
         found = children(*args)
@@ -81,35 +83,35 @@ def test_a_connection_that_breaks_while_a_worker_looks_for_its_slot_costs_nothin
         return found
 
     monkeypatch.setattr(nodes, "children", breaks)
-    one._have_one()
-    assert zk.wait(client.exists_async(paths.host(1)), zk.Deadline(20)).czxid == made.czxid
+    holder._have_one()
+    assert zk.wait(client.exists_async(paths.host(1)), zk.Deadline(20)).czxid == stat.czxid
 
 
 def test_a_worker_keeps_a_slot_through_a_new_session(place):
     link = place.link()
     client = place.client(link)
-    one = slot(place, "worker-1", client)
-    eventually(lambda: one.number == 1)
+    holder = slot(place, "worker-1", client)
+    eventually(lambda: holder.number == 1)
     before = zk.session_id(client)
 
     link.cut()
-    looker = place.client()
-    eventually(lambda: not listed(looker, paths.HOSTS), what="expired")
+    observer = place.client()
+    eventually(lambda: not listed(observer, paths.HOSTS), what="expired")
     link.heal()
 
     def holds_it_again():
-        found = zk.get(looker, paths.host(1), zk.Deadline(20))
+        found = zk.get(observer, paths.host(1), zk.Deadline(20))
         return found is not None and found[1].ephemeralOwner == zk.session_id(client) != before
 
     eventually(holds_it_again)
-    eventually(lambda: one.number == 1)
+    eventually(lambda: holder.number == 1)
 
 
 def test_nodes_come_and_go_with_their_sessions(place):
     heard = []
     nodes = place.started(Nodes(place.client(), lambda: heard.append(nodes.live)))
     dying = place.client()
-    zk.wait(dying.create_async(paths.node("forged"), b'{"role": "worker"}'), zk.Deadline(20))  # of no session
+    zk.wait(dying.create_async(paths.node("forged"), b'{"role": "worker"}'), zk.Deadline(20))  # not ephemeral
     for client, name in ((dying, "worker-1"), (place.client(), "worker-2")):
         zk.wait(client.create_async(paths.node(name), b'{"role": "worker"}', ephemeral=True), zk.Deadline(20))
     eventually(lambda: nodes.live == {"worker-1", "worker-2"})
@@ -124,7 +126,7 @@ def test_nodes_come_and_go_with_their_sessions(place):
     assert [pod["pod"] for pod in eventually(lambda: page.view)["pods"]] == ["worker-2"]
 
 
-def test_of_two_with_one_name_the_earlier_says_so_and_writes_no_more(place):
+def test_earlier_of_two_nodes_with_one_name_reports_it_and_stops_writing(place):
     path, clients = paths.node("local"), [place.client(), place.client()]
 
     def says(what):

@@ -1,4 +1,7 @@
-"""The edge to ZooKeeper: whoever isn't answered hears it in one line, in time, and never as a no."""
+"""These tests check the ZooKeeper client wrapper.
+
+A request without a reply must fail in time, with a one-line message, and must never look like a refusal.
+"""
 
 import time
 from contextlib import closing, contextmanager, suppress
@@ -15,7 +18,7 @@ from tests.integration.simulated import on_real_servers
 from tests.integration.test_link import Server
 
 DEADLINE_S = 1.0
-# What a busy machine may add to a deadline, and closing to that.
+# The slack on top of a deadline, for a busy machine and for closing the client.
 GENEROUS_S = 20.0
 
 pytestmark = pytest.mark.usefixtures("no_trouble")
@@ -23,12 +26,14 @@ pytestmark = pytest.mark.usefixtures("no_trouble")
 
 @contextmanager
 def at_most(seconds):
+    """Assert that the ``with`` block takes less than this many seconds."""
     began = time.monotonic()
     yield
     assert time.monotonic() - began < seconds
 
 
 def unreached(hosts):
+    """Assert that connecting fails in time and leaks no descriptor, and return the one-line message."""
     eventlet.sleep(0)  # the event loop has descriptors of its own, from its first turn on
     before = descriptors()
     with at_most(DEADLINE_S + GENEROUS_S), pytest.raises(Unreachable) as refused:
@@ -41,21 +46,21 @@ def unreached(hosts):
 # --- connecting and disconnecting -----------------------------------------------------------------------
 
 
-def test_a_port_where_nobody_listens_is_unreachable():
+def test_closed_port_is_unreachable():
     with nobody_listens() as port:
         message = unreached(f"127.0.0.1:{port}")
     assert f"ZooKeeper at 127.0.0.1:{port} did not answer within 1 s" in message
     assert "make demo" in message
 
 
-def test_a_server_that_accepts_and_says_nothing_is_unreachable():
+def test_silent_server_is_unreachable():
     with closing(Server()) as silent, pytest.raises(Unreachable, match="did not answer within 1 s"):
         zk.connect(silent.host, session_timeout_s=SESSION_S, deadline_s=DEADLINE_S)
     assert silent.connections
 
 
 @on_real_servers
-def test_one_known_name_is_enough(place):
+def test_one_resolvable_host_name_is_enough(place):
     unknown = ",".join(f"no-such-host-{number}.invalid:2181" for number in range(4))
     hosts = f"{unknown},{place.hosts}"
     client = zk.connect(hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30)
@@ -63,7 +68,7 @@ def test_one_known_name_is_enough(place):
     zk.disconnect(client)
 
 
-def test_who_is_killed_while_it_connects_leaves_no_client_behind(link):
+def test_killing_a_connecting_thread_leaks_no_client(link):
     before = descriptors()
     link.cut()
     connecting = eventlet.spawn(zk.connect, link.hosts, session_timeout_s=SESSION_S)
@@ -73,7 +78,7 @@ def test_who_is_killed_while_it_connects_leaves_no_client_behind(link):
     eventually(lambda: descriptors() == before)
 
 
-def test_an_orderly_end_is_the_end_of_the_session_at_once(place, watching):
+def test_disconnect_ends_the_session_at_once(place, watching):
     client = zk.connect(place.hosts, chroot=place.chroot, session_timeout_s=30, deadline_s=30)
     zk.wait(client.create_async("/nodes/x", ephemeral=True), zk.Deadline(20))
     zk.disconnect(client)
@@ -84,7 +89,7 @@ def test_an_orderly_end_is_the_end_of_the_session_at_once(place, watching):
     eventually(is_over, 20, "the end of a session that would last for 30 s")
 
 
-def test_an_end_behind_a_cut_link_is_bounded_and_leaves_no_descriptor(place, monkeypatch, link):
+def test_disconnect_behind_a_cut_link_is_bounded_and_leaks_nothing(place, monkeypatch, link):
     monkeypatch.setattr(zk, "_CLOSE_DEADLINE_S", 0.2)
     before = descriptors()
     client = zk.connect(link.hosts, chroot=place.chroot, session_timeout_s=SESSION_S, deadline_s=30)
@@ -103,7 +108,7 @@ def test_jitter_stays_within_a_quarter():
     assert len({zk.jittered(10) for _ in range(10)}) > 1
 
 
-def test_a_request_behind_a_cut_link_is_not_answered_and_may_happen_later(place, link, watching):
+def test_request_behind_a_cut_link_times_out_and_may_apply_later(place, link, watching):
     client = place.client(link, STEADY_SESSION_S)
     with cut(link):
         result = client.create_async("/nodes/late")
@@ -113,7 +118,7 @@ def test_a_request_behind_a_cut_link_is_not_answered_and_may_happen_later(place,
     eventually(lambda: zk.wait(watching.exists_async("/nodes/late"), zk.Deadline(20)))
 
 
-def test_what_waited_for_a_session_that_has_expired_is_not_answered(place, link, watching):
+def test_request_pending_at_session_expiry_raises_no_reply(place, link, watching):
     client = place.client(link)
     zk.wait(client.create_async("/nodes/x", ephemeral=True), zk.Deadline(20))
     # Else its absence may only mean that this server has not heard of it yet.
@@ -127,7 +132,7 @@ def test_what_waited_for_a_session_that_has_expired_is_not_answered(place, link,
     assert not zk.wait(synced(watching).exists_async("/nodes/never"), zk.Deadline(20))
 
 
-def test_a_client_that_is_closed_is_not_answered_either(place):
+def test_request_on_a_closed_client_raises_no_reply(place):
     client = zk.connect(place.hosts, chroot=place.chroot, session_timeout_s=SESSION_S, deadline_s=30)
     zk.disconnect(client)
     with pytest.raises(zk.NO_REPLY):
@@ -136,7 +141,7 @@ def test_a_client_that_is_closed_is_not_answered_either(place):
         assert not zk.wait_connected(client, zk.Deadline(0.2))
 
 
-def test_waiting_for_a_connection_ends_with_it_or_with_the_deadline(place, link):
+def test_wait_connected_returns_on_connection_or_at_the_deadline(place, link):
     client = place.client(link, STEADY_SESSION_S)
     assert zk.wait_connected(client, zk.Deadline(0))
     link.down()
@@ -149,7 +154,7 @@ def test_waiting_for_a_connection_ends_with_it_or_with_the_deadline(place, link)
 
 
 @on_real_servers
-def test_who_goes_on_asking_notices_a_cut_too(place, link):
+def test_client_that_keeps_sending_notices_a_cut(place, link):
     client = place.client(link)
     with cut(link):
         eventually(lambda: client.exists_async("/nodes") and not client.connected)
@@ -166,19 +171,19 @@ def test_who_goes_on_asking_notices_a_cut_too(place, link):
         (lambda transaction: transaction.delete("/nodes/none"), NoNodeError),
     ],
 )
-def test_a_transaction_is_rejected_as_a_whole_and_says_which_operation_was_the_cause(client, spoil, cause):
-    for guilty in range(3):
+def test_failed_transaction_is_atomic_and_names_the_failing_operation(client, spoil, cause):
+    for failing in range(3):
         transaction = client.transaction()
         for number in range(3):
-            spoil(transaction) if number == guilty else transaction.create(f"/nodes/x{number}")
+            spoil(transaction) if number == failing else transaction.create(f"/nodes/x{number}")
         with pytest.raises(zk.TransactionFailed) as rejected:
             zk.commit(transaction, zk.Deadline(20))
-        assert rejected.value.index == guilty
+        assert rejected.value.index == failing
         assert isinstance(rejected.value.cause, cause)
     assert zk.wait(client.get_children_async("/nodes"), zk.Deadline(20)) == []
 
 
-def test_a_transaction_with_any_error_in_it_never_counts_as_gone_through():
+def test_transaction_with_any_error_is_never_committed():
     with pytest.raises(zk.TransactionFailed):
         zk.committed([RolledBackError(), RolledBackError()])
     assert zk.committed(["/x", True]) == ["/x", True]
@@ -187,7 +192,7 @@ def test_a_transaction_with_any_error_in_it_never_counts_as_gone_through():
 # --- sizes, reading and roots ---------------------------------------------------------------------------
 
 
-def test_the_largest_payload_that_is_admitted_is_one_that_a_server_takes(client):
+def test_server_accepts_the_largest_allowed_payload(client):
     payload = b"x" * zk.MAX_ZNODE_BYTES
     zk.check_size(payload, "a payload")
     transaction = client.transaction()
@@ -202,7 +207,7 @@ def test_a_larger_payload_is_refused_before_it_is_sent():
 
 
 def test_a_payload_over_the_servers_limit_would_look_like_a_lost_connection(client):
-    """Why sizes are checked here: the server answers nothing that could be understood."""
+    """This is why the client checks sizes: the server gives no meaningful error."""
     with pytest.raises(ConnectionLoss):
         zk.wait(client.create_async("/nodes/x", b"x" * 1_100_000), zk.Deadline(20))
 
@@ -215,7 +220,7 @@ def test_roots_are_created_although_the_connection_breaks_meanwhile(place, link)
     assert zk.wait(client.exists_async("/a/b"), zk.Deadline(20))
 
 
-def test_roots_that_can_not_be_created_in_time_are_said_so_in_one_line(place, link):
+def test_ensure_raises_a_one_line_error_at_the_deadline(place, link):
     client = place.client(link)
     with cut(link), at_most(GENEROUS_S), pytest.raises(Unreachable) as refused:
         zk.ensure(client, ("/a/b",), zk.Deadline(0.3))
@@ -223,7 +228,7 @@ def test_roots_that_can_not_be_created_in_time_are_said_so_in_one_line(place, li
 
 
 @on_real_servers
-def test_a_sessions_number_is_what_its_ephemeral_znodes_carry(place, client):
+def test_session_id_matches_the_owner_of_its_ephemeral_znodes(place, client):
     with suppress(NodeExistsError):
         zk.wait(client.create_async("/nodes/x", ephemeral=True), zk.Deadline(20))
     stat = zk.wait(client.exists_async("/nodes/x"), zk.Deadline(20))
@@ -235,12 +240,12 @@ def test_a_sessions_number_is_what_its_ephemeral_znodes_carry(place, client):
 
 
 @on_real_servers
-def test_however_many_requests_are_queued_at_once_each_is_answered(client):
-    """kazoo's pipe for waking its loop holds some 280."""
+def test_every_request_of_a_large_burst_gets_a_reply(client):
+    """The pipe that wakes kazoo's loop holds only about 280 wake-ups."""
 
     def ask(number):
-        asked = [client.exists_async(f"/nobody-{number}-{index}") for index in range(400)]
-        return sum(zk.wait(result, zk.Deadline(100)) is None for result in asked)
+        requests = [client.exists_async(f"/nobody-{number}-{index}") for index in range(400)]
+        return sum(zk.wait(result, zk.Deadline(100)) is None for result in requests)
 
     pool = eventlet.GreenPool()
     assert list(pool.imap(ask, range(6))) == [400] * 6
