@@ -86,6 +86,7 @@ class Cluster:
 
 
 def fail_to_open(is_affected, number):
+    """Make ``open`` raise the errno ``number`` for every path that ``is_affected`` accepts."""
     real_open = io.open
 
     def failing_open(file, *arguments, **keywords):
@@ -97,7 +98,7 @@ def fail_to_open(is_affected, number):
 
 
 def make_unreadable(cluster, file):
-    """Only this inode fails, so a new file under the same name can be read."""
+    """Make reads of this inode fail. A new file under the same name can still be read."""
     link = cluster.root / "unreadable"
     os.link(file, link)
     fail_to_open(lambda path: path.exists() and path.samefile(link), errno.EIO)

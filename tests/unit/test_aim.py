@@ -1,4 +1,4 @@
-"""A nemesis that lies in wait: it strikes at the moment that an operation says it has come to."""
+"""These tests check that the nemesis can wait for a given moment of an operation to inject a fault."""
 
 import random
 import time
@@ -18,7 +18,7 @@ LONG_S = 30.0
 
 
 def waiting(moments, moment):
-    """A list that has an entry as soon as the wait for the moment is over."""
+    """Start waiting for the moment, and return a list that gets an entry when the wait ends."""
     over = []
 
     def wait():
@@ -30,7 +30,7 @@ def waiting(moments, moment):
     return over
 
 
-def test_it_waits_for_its_moment_and_no_other():
+def test_a_wait_ends_only_at_the_requested_moment():
     moments = Moments()
     over = waiting(moments, Moment.COPIED)
     moments.now(Moment.PUBLISHED)
@@ -38,18 +38,18 @@ def test_it_waits_for_its_moment_and_no_other():
     eventlet.sleep(0)
     assert not over
     moments.now(Moment.COPIED)
-    moments.now(Moment.COPIED)  # the next operation's: nobody waits any more
+    moments.now(Moment.COPIED)  # from the next operation, when nobody is waiting
     eventlet.sleep(0)
     assert over == ["struck"]
 
 
-def test_it_waits_for_no_moment_that_has_passed():
+def test_a_past_moment_does_not_end_a_later_wait():
     moments = Moments()
     moments.now(Moment.COPIED)
     assert not waiting(moments, Moment.COPIED)
 
 
-def test_all_who_wait_strike_before_the_operation_goes_on_and_know_whom_it_concerns():
+def test_all_waiters_get_the_victim_before_the_operation_continues():
     moments, struck = Moments(), list[int | None]()
     for _ in range(2):
         eventlet.spawn(lambda: struck.append(moments.wait(Moment.CLAIMED, LONG_S)))
@@ -58,12 +58,12 @@ def test_all_who_wait_strike_before_the_operation_goes_on_and_know_whom_it_conce
     assert struck == [3, 3]
 
 
-def test_without_a_moment_or_where_it_does_not_come_it_strikes_at_any_time():
+def test_a_wait_ends_without_a_moment_or_on_timeout():
     Moments().wait(None, LONG_S)
     Moments().wait(Moment.CLAIMED, 0.001)
 
 
-def test_a_writes_moments_are_its_last_answer_and_its_first_acknowledgement():
+def test_a_write_signals_its_last_answer_and_first_acknowledgement():
     moments = Moments()
     progress = WriteProgress(moments, 3)
     progress.begins()
@@ -92,13 +92,15 @@ def test_a_read_does_not_trigger_a_fault_that_waits_for_a_write():
 
 
 class Impatient(Moments):
+    """Moments whose waits time out after a millisecond."""
+
     def wait(self, moment, patience_s=0.001):
         return super().wait(moment, patience_s)
 
 
 @pytest.fixture
 def echo():
-    """A server that sends back what it gets."""
+    """Run an echo server and yield its address."""
     listener = eventlet.listen(("127.0.0.1", 0))
 
     def serve(connection, _):
@@ -111,7 +113,7 @@ def echo():
     listener.close()
 
 
-def test_most_links_are_harmed_until_the_block_ends_and_then_all_are_whole(echo, monkeypatch):
+def test_link_faults_are_injected_in_the_block_and_healed_after_it(echo, monkeypatch):
     monkeypatch.setattr("app.demo.client_links._REST_S", (0.001, 0.002))
     monkeypatch.setattr("app.demo.client_links._LONGEST_S", 0.01)
     recorder = Recorder()

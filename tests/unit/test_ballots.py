@@ -1,4 +1,4 @@
-"""Votes on the lesson's questions, and the questions themselves."""
+"""These tests check the lesson's questions and the votes on them."""
 
 import os
 from dataclasses import replace
@@ -13,7 +13,7 @@ from tests.commands import ROOT, python
 ADA, BOB = "a" * 16, "b" * 16
 
 
-def test_everybody_has_one_vote_a_round_and_a_second_round_stands_beside_the_first():
+def test_each_voter_has_one_vote_and_round_two_keeps_the_first_counts():
     ballot = Ballot(0).with_vote(ADA, 0).with_vote(BOB, 1).with_vote(ADA, 1)
     assert ballot.counts == [0, 2, 0, 0]
 
@@ -23,22 +23,22 @@ def test_everybody_has_one_vote_a_round_and_a_second_round_stands_beside_the_fir
 
 
 @pytest.mark.parametrize(("voter", "answer"), [(ADA, 4), (ADA, -1), ("<b>", 0), ("", 0)])
-def test_a_vote_that_nobody_can_have_is_refused(voter, answer):
+def test_an_invalid_voter_or_answer_is_refused(voter, answer):
     with pytest.raises(BadRequest):
         Ballot(0).with_vote(voter, answer)
 
 
 @pytest.mark.parametrize("scene", SCENES.values(), ids=list(SCENES))
-def test_each_question_has_one_right_answer_that_its_length_does_not_give_away(scene):
+def test_each_question_has_one_right_answer_that_is_not_much_longer(scene):
     assert 3 <= len(scene["answers"]) <= 4
     right = [answer for answer, *unless in scene["answers"] if not unless]
     assert len(right) == 1
     assert len(right[0]) < 1.2 * max(
-        len(answer) for answer, unless in filter(lambda one: one[1:], scene["answers"])
+        len(answer) for answer, unless in filter(lambda choice: choice[1:], scene["answers"])
     )
 
 
-def test_another_week_has_its_questions_in_a_file_of_its_own_and_a_wrong_one_is_told_in_a_line(tmp_path):
+def test_a_custom_question_file_is_loaded_and_validated(tmp_path):
     scene = '[lease]\nask = "Who has it?"\nanswers = [["Ada"], ["Bob", "True if it ran out."]]\n'
     (tmp_path / "questions.toml").write_text(f'{scene}why = "It lasts."\n', encoding="utf-8")
     printed = python("-m", "app.demo.questions", cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(ROOT)})

@@ -1,4 +1,4 @@
-"""The chart is one self-contained file with every series and label in it, whatever the names are."""
+"""These tests check that the benchmark chart is one self-contained SVG with every series and label."""
 
 import re
 from dataclasses import replace
@@ -15,7 +15,7 @@ SVG = "{http://www.w3.org/2000/svg}"
 
 
 def chart():
-    """Only for who runs: matplotlib takes a tenth of the time in which all tests are collected."""
+    """Import the chart module late, because matplotlib would take a tenth of the test collection time."""
     pytest.importorskip("matplotlib", reason="the chart needs matplotlib, of requirements-dev.txt")
     return import_module("proof.bench.chart")
 
@@ -25,10 +25,11 @@ def drawn(measurements):
 
 
 def words(measurements):
+    """Return all text labels of the chart."""
     return {node.text or "" for node in drawn(measurements).iter(f"{SVG}text")}
 
 
-def test_every_operation_is_there_with_its_ratio():
+def test_every_operation_is_shown_with_its_ratio():
     measurements = report()
     labels = words(measurements)
     for row in measurements.rows:
@@ -47,7 +48,7 @@ def test_every_growth_has_title_units_exponents_and_its_loads():
 
 
 def with_another(values):
-    """The same, with a second series in its growth."""
+    """Return the sample report with a second series in its growth plot."""
     measurements, line = report(), Series("another", tuple(map(Point, (3, 17, 51), values)))
     measurements.growths = [replace(growth, series=(*growth.series, line)) for growth in measurements.growths]
     return measurements
@@ -56,7 +57,7 @@ def with_another(values):
 @pytest.mark.whole
 def test_every_series_has_a_mark_for_each_point():
     def marks(measurements):
-        """Of the second colour."""
+        """Count the markers in the second series' colour."""
         return sum(
             "#d55e00" in node.attrib.get("style", "") for node in drawn(measurements).iter(f"{SVG}use")
         )
@@ -65,7 +66,7 @@ def test_every_series_has_a_mark_for_each_point():
 
 
 @pytest.mark.whole
-def test_an_axis_spans_a_decade_so_that_what_hardly_changes_looks_flat():
+def test_an_axis_spans_a_decade_so_that_small_changes_look_flat():
     measurements = with_another((9, 10, 9))
     measurements.growths = [replace(growth, series=growth.series[1:]) for growth in measurements.growths]
     assert {"5", "10", "20"} <= words(measurements)
@@ -98,5 +99,5 @@ def test_the_same_measurements_give_the_same_file(svg):
 
 
 @pytest.mark.whole
-def test_where_nothing_was_measured_there_is_a_chart_that_says_of_what():
+def test_an_empty_report_gives_a_chart_with_its_caption():
     assert any("p50 of 5 samples" in text for text in words(Measurements(5, {})))

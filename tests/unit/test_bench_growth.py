@@ -1,4 +1,4 @@
-"""The bench's arithmetic on made-up figures, and what it leaves out on a machine that is too busy."""
+"""These tests check the benchmark's arithmetic on made-up figures, and its behaviour on a busy machine."""
 
 import math
 import re
@@ -27,7 +27,7 @@ def power(exponent, factor=7.0):
 
 
 @pytest.mark.parametrize("exponent", [-0.5, 0.0, 0.62, 2.0])
-def test_a_power_law_is_found_as_it_is(exponent):
+def test_an_exact_power_law_is_fitted_exactly(exponent):
     fit = fitted(power(exponent))
     assert (fit.exponent, fit.factor, fit.off_by) == pytest.approx((exponent, 7.0, 1.0))
 
@@ -47,53 +47,52 @@ def test_the_last_step_has_its_own_exponent():
 @pytest.mark.parametrize(
     "points", [[], [Point(3, 1.0)], [Point(3, 1.0), Point(3, 2.0)], [Point(1, 0.0), Point(2, 1.0)]]
 )
-def test_there_is_no_power_law_through_fewer_than_two_loads_or_nothing(points):
+def test_a_fit_needs_two_distinct_loads_and_positive_values(points):
     with pytest.raises(ValueError, match="two loads"):
         fitted(points)
 
 
-def test_of_a_crowd_what_counts_ended_while_all_were_at_it():
+def test_only_operations_that_end_while_all_clients_run_are_counted():
     acts = {act: partial(eventlet.sleep, spent) for act, spent in (("write", 0.03), ("read", 0.01))}
-    took = crowd([acts] * 3, 0.2)
-    assert 20 <= len([*took["write"], *took["read"]]) <= 3 * 20
-    assert 0.01 <= min(took["read"]) < 0.03 <= min(took["write"])
+    durations = crowd([acts] * 3, 0.2)
+    assert 20 <= len([*durations["write"], *durations["read"]]) <= 3 * 20
+    assert 0.01 <= min(durations["read"]) < 0.03 <= min(durations["write"])
 
 
-def test_shares_of_a_load_are_all_of_it_and_nearly_even():
+def test_a_load_is_split_into_nearly_even_shares():
     assert [sorted(int(copies) for _, copies in shares(load)) for load in (5, 500)] == [
         [1, 1, 1, 2],
         [125] * 4,
     ]
 
 
-def test_only_what_is_named_is_measured_in_the_usual_order():
+def test_only_selects_sections_and_keeps_their_default_order():
     assert _parser().parse_args(["bench", "--only", "watchers,quorum"]).only == ("quorum", "watchers")
     assert _parser().parse_args(["bench"]).only == tuple(SECTIONS)
 
 
 @pytest.mark.parametrize("option", ["--svg", "--into"])
-def test_without_matplotlib_the_remedy_is_named_before_anything_is_measured(
-    option, tmp_path, monkeypatch, capsys
-):
+def test_missing_matplotlib_is_reported_before_measuring(option, tmp_path, monkeypatch, capsys):
     monkeypatch.setattr("proof.bench.find_spec", lambda name: None)
-    with pytest.raises(SystemExit) as ended:
+    with pytest.raises(SystemExit) as raised:
         _parser().parse_args(["bench", option, str(tmp_path / "new")])
-    said = capsys.readouterr().err
-    assert ended.value.code == 2
-    assert f"the chart needs matplotlib: {python()} -m pip install matplotlib" in said
-    assert said.count("\n") == 1
+    stderr = capsys.readouterr().err
+    assert raised.value.code == 2
+    assert f"the chart needs matplotlib: {python()} -m pip install matplotlib" in stderr
+    assert stderr.count("\n") == 1
 
 
 def report():
-    told = Measurements(5, {"cores": 2, "system": "<&>"})
+    """Return a sample report with two costs, one figure and one growth."""
+    measurements = Measurements(5, {"cores": 2, "system": "<&>"})
     growth = Series("a write", tuple(power(1.0)))
-    told.take([
+    measurements.take([
         Cost("a write", 3.0, 2.0, 1.5, 1.0, "no <copy> & no check"),
         Cost("a read", 4.0, 2.0, 1.5),
         Figure("idle", 0.5, "%", 1),
         Growth("Replicas", "replicas", "milliseconds", (growth,), "the order."),
     ])  # fmt: skip
-    return told
+    return measurements
 
 
 def test_the_table_has_ratio_target_notes_and_exponents():
@@ -110,7 +109,7 @@ def test_the_table_has_ratio_target_notes_and_exponents():
 # --- a machine that is too busy ---------------------------------------------------------------------------
 
 
-def test_an_upload_that_is_in_doubt_is_said_aloud_and_another_is_sent_but_not_for_ever(monkeypatch, capsys):
+def test_an_upload_in_doubt_is_reported_and_retried_a_few_times(monkeypatch, capsys):
     monkeypatch.setattr(cluster, "_BREATH_S", 0.0)
     busy = Mock(upload_to_done=Mock(side_effect=[*[InDoubt("answered 504")] * 2, 0.5, *[InDoubt("504")] * 3]))
     assert Cluster.patient_upload(busy, b"") == 0.5
@@ -120,7 +119,7 @@ def test_an_upload_that_is_in_doubt_is_said_aloud_and_another_is_sent_but_not_fo
 
 
 @pytest.mark.parametrize("trouble", [InDoubt("no answer"), ConnectionRefusedError("refused"), Empty("?")])
-def test_a_section_that_fails_is_left_out_with_its_reason_and_a_mistake_of_ours_is_not(trouble):
+def test_a_failed_section_is_skipped_but_a_programming_error_is_raised(trouble):
     report = Measurements(3, {})
     _section("pictures", Mock(side_effect=trouble), report)
     _section("tasks", lambda: [Figure("a task", 1.0, "x", 1.5)], report)
@@ -130,7 +129,7 @@ def test_a_section_that_fails_is_left_out_with_its_reason_and_a_mistake_of_ours_
         _section("pictures", Mock(side_effect=ZeroDivisionError), report)
 
 
-def test_ctrl_c_leaves_what_was_measured(monkeypatch, capsys):
+def test_ctrl_c_prints_the_partial_results(monkeypatch, capsys):
     monkeypatch.setattr(run, "zk", Mock())
     sections = {"quorum": lambda *_: report().rows, "clients": Mock(side_effect=KeyboardInterrupt)}
     monkeypatch.setattr(run, "_PROTOCOLS", sections)
@@ -139,7 +138,7 @@ def test_ctrl_c_leaves_what_was_measured(monkeypatch, capsys):
     assert re.search(r"\na write .*\nleft out: the rest: interrupted\n", capsys.readouterr().out, re.DOTALL)
 
 
-def test_the_rate_of_uploads_is_that_of_their_jobs_however_many_were_taken_before(monkeypatch):
+def test_the_upload_rate_is_the_rate_at_which_jobs_finish(monkeypatch):
     two_a_second = [worker_speed.Sent(0.0, 0.1, number / 2) for number in range(1, 31)]
     monkeypatch.setattr(worker_speed, "_crowd", lambda cluster, clients, seconds: two_a_second[:clients])
     monkeypatch.setattr(worker_speed, "_beside_its_floor", lambda *_: (2.0, 1.0))
@@ -147,7 +146,7 @@ def test_the_rate_of_uploads_is_that_of_their_jobs_however_many_were_taken_befor
     assert [point.per_s for point in growth.series[0].points] == [2, 2, 2]
 
 
-def test_fewer_samples_mean_less_of_everything_but_never_nothing():
+def test_fewer_samples_reduce_repeats_and_loads_but_not_to_zero():
     assert Effort(60).times(25) == 25
     assert Effort(200).times(25) == 25
     assert Effort(12).times(25) == 5

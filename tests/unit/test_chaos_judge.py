@@ -1,6 +1,6 @@
-"""What convicts a chaos run, on made-up histories: every promise can be broken, and only by its own.
+"""These tests check the audit of a chaos run, and how its nemesis counts faults.
 
-And what its nemesis counts.
+The histories are made up. Each promise can be violated, and each history violates only the expected ones.
 """
 
 import json
@@ -33,7 +33,7 @@ def upload(ending, found):
     return audit.Upload("0123456789", "equalize", ending, found)
 
 
-# How an upload was answered, and which promise is broken by what is found of it, or none.
+# For each response to an upload: the promise, the final states that violate it, and those that don't.
 UPLOADS = {
     "stored": ("nothing acknowledged is lost", "wrong failed unfinished absent", "right unknown"),
     "refused": ("what is refused never happens", "right wrong failed unfinished", "absent unseen"),
@@ -42,7 +42,7 @@ UPLOADS = {
 
 
 @pytest.mark.parametrize("ending", UPLOADS)
-def test_what_is_found_of_an_upload_is_as_it_was_answered(ending):
+def test_an_uploads_final_state_must_match_its_response(ending):
     promise, broken, kept = UPLOADS[ending]
     for found in broken.split():
         (violation,) = audit.of_uploads([upload(ending, found)])
@@ -52,18 +52,18 @@ def test_what_is_found_of_an_upload_is_as_it_was_answered(ending):
 
 
 @pytest.mark.parametrize("uploads", [[], [upload("refused", "unseen")], [upload("refused", "absent")]])
-def test_a_run_is_in_doubt_unless_an_upload_was_stored_and_it_came_to_its_end(uploads):
+def test_a_run_is_in_doubt_unless_it_stored_an_upload_and_finished(uploads):
     assert (
         ChaosReport(7, operations=Counter(upload=len(uploads)), uploads=uploads).verdict.outcome == "in doubt"
     )
-    whole = ChaosReport(7, operations=Counter(upload=1), uploads=[upload("stored", "right")])
-    assert whole.verdict.outcome == "held"
-    assert replace(whole, broke_off="no master").verdict == Verdict("in doubt", "no master")
-    assert replace(whole, broke_off="no master", violations=["a loss"]).verdict.outcome == "violated"
+    complete = ChaosReport(7, operations=Counter(upload=1), uploads=[upload("stored", "right")])
+    assert complete.verdict.outcome == "held"
+    assert replace(complete, broke_off="no master").verdict == Verdict("in doubt", "no master")
+    assert replace(complete, broke_off="no master", violations=["a loss"]).verdict.outcome == "violated"
 
 
 @pytest.mark.parametrize("make", [picture, text])
-def test_a_result_that_nobody_can_read_is_wrong(make):
+def test_an_unreadable_result_is_wrong(make):
     answers = {"/jobs/1": Answer(200, b'{"state": "done", "download": "/1"}'), "/1": Answer(200, b"junk")}
     uploads = UploadLoad(SimpleNamespace(of_master=answers.get), random.Random(1))
     uploads.given["1"], uploads.done["1"] = make(random.Random(1)), upload("stored", "unfinished")
@@ -75,16 +75,18 @@ def test_a_result_that_nobody_can_read_is_wrong(make):
     ("claimed_zxid", "done_zxid", "attempt", "by", "is_stale"),
     [
         (10, 11, 1, "worker-1", True),
-        (10, 11, 2, "worker-1", True),  # the numbers begin anew with the task's znode
+        (10, 11, 2, "worker-1", True),  # attempt numbers restart with the task's znode
         (10, 11, 2, "worker-2", False),
         (12, 11, 1, "worker-1", False),  # a later claim changes nothing
     ],
 )
-def test_a_result_counts_if_it_is_of_the_last_claimant(claimed_zxid, done_zxid, attempt, by, is_stale):
+def test_a_result_counts_only_from_the_last_claimant(claimed_zxid, done_zxid, attempt, by, is_stale):
     seen = audit.TaskSeen("task 3", 2, "worker-2", claimed_zxid, done_zxid, attempt, by)
-    told = [violation.sentence for violation in audit.of_tasks([seen])]
-    assert len(told) == is_stale
-    assert all(f"held by worker-2 (attempt 2), and {by} (attempt {attempt})" in one for one in told)
+    sentences = [violation.sentence for violation in audit.of_tasks([seen])]
+    assert len(sentences) == is_stale
+    assert all(
+        f"held by worker-2 (attempt 2), and {by} (attempt {attempt})" in sentence for sentence in sentences
+    )
 
 
 def test_an_acknowledged_payload_needs_two_disks():
@@ -92,7 +94,7 @@ def test_an_acknowledged_payload_needs_two_disks():
     assert promises(few) == ["an acknowledged payload is on two disks"] * 2
 
 
-def test_what_is_left_leaks_and_is_named():
+def test_leftovers_are_reported_as_a_leak():
     (violation,) = audit.of_leftovers({"files": ["d", "b", "a", "c"], "jobs on the board": []})
     assert violation == audit.Violation("nothing leaks", "4 files: a, b, c, ...")
 
@@ -103,7 +105,7 @@ def operation(process, op, value, at, outcome="ok", version=None):
 
 
 def copy(name, *values):
-    """What one copy was seen to hold, one after the other."""
+    """Return the reads in which one copy held these values, in order."""
     return [operation(name, "read", value, at, version=value or -1) for at, value in enumerate(values, 3)]
 
 
@@ -114,7 +116,7 @@ FIRST, SECOND, FOURTH = (operation("publisher-1", "write", at, at, version=at) f
 UNDONE, LAST = (operation("a", "read", value, at, version=at) for value, at in ((1, 3), (4, 5)))
 PAIR = ["primary-backup is linearizable", "what the primary acknowledged is kept, what it aborted is not"]
 CONVERGED = ["all copies of the configuration converge, and no change is lost"]
-# Which history it is (registers, transactions, the configuration), what is in it, and what that breaks.
+# Each case: the history's index (registers, transactions, configuration), its operations, the violations.
 HISTORIES = {
     "a read misses what another had read": (0, [WRITE, IN_DOUBT, SEEN, operation("carol", "read", "v-1", 4)],
                                             ["the quorum object is linearizable"]),
@@ -133,30 +135,38 @@ HISTORIES = {
 
 
 @pytest.mark.parametrize(("place", "operations", "expected"), HISTORIES.values(), ids=HISTORIES)
-def test_a_history_breaks_its_own_promises_only(place, operations, expected):
+def test_a_history_violates_only_the_expected_promises(place, operations, expected):
     histories = [History.of(operations) if number == place else NOTHING for number in range(3)]
-    assert [name for name, one in audit.of_histories(*histories) if one.outcome == "violated"] == expected
+    assert [
+        name for name, verdict in audit.of_histories(*histories) if verdict.outcome == "violated"
+    ] == expected
 
 
 POOR = {"write": [REFUSED, NOTHING_READ], "read": [WRITE, replace(READ, outcome="refused")]}
 
 
 @pytest.mark.parametrize("lacking", POOR)
-def test_a_history_without_a_write_or_a_read_that_ended_ok_shows_nothing(lacking):
-    """On a machine that is too busy for any: a refusal breaks no promise, and keeps none."""
-    whole, poor = History.of([WRITE, READ]), History.of(POOR[lacking])
-    assert [one.outcome for _, one in audit.of_histories(whole, whole, NOTHING)][:2] == ["held", "held"]
-    for _, one in list(audit.of_histories(poor, poor, NOTHING))[:2]:
-        assert (one.outcome, one.sentence) == ("in doubt", f"no {lacking} ended ok, so nothing was shown")
+def test_a_history_without_a_successful_write_or_read_is_in_doubt(lacking):
+    """A busy machine may refuse every operation, which neither violates a promise nor confirms it."""
+    complete, poor = History.of([WRITE, READ]), History.of(POOR[lacking])
+    assert [verdict.outcome for _, verdict in audit.of_histories(complete, complete, NOTHING)][:2] == [
+        "held",
+        "held",
+    ]
+    for _, verdict in list(audit.of_histories(poor, poor, NOTHING))[:2]:
+        assert (verdict.outcome, verdict.sentence) == (
+            "in doubt",
+            f"no {lacking} ended ok, so nothing was shown",
+        )
 
 
-def test_what_this_machine_does_not_let_us_do_is_said():
+def test_the_report_lists_faults_that_the_machine_does_not_allow():
     report = ChaosReport(7, left_out=["the workers' disk is full (only root may mount one)"])
     assert "left out: the workers' disk is full" in "\n".join(lines(report))
     assert as_json(report)["left_out"] == report.left_out
 
 
-def test_of_a_run_that_broke_something_all_is_kept_and_how_to_repeat_it(tmp_path):
+def test_a_failed_run_saves_its_evidence_and_the_command_to_repeat_it(tmp_path):
     lost = upload("stored", "absent")
     report = ChaosReport(
         7, violations=list(audit.of_uploads([lost])), histories={"trio": NOTHING}, uploads=[lost]
@@ -168,17 +178,17 @@ def test_of_a_run_that_broke_something_all_is_kept_and_how_to_repeat_it(tmp_path
     assert "make chaos OPTIONS='--seed 7'" in kept["violations.txt"]
 
 
-def test_a_harm_is_counted_when_it_was_done_and_not_when_there_was_nobody_to_harm(monkeypatch):
+def test_only_faults_that_were_injected_are_counted(monkeypatch):
     monkeypatch.setattr("proof.chaos.harms._REST_S", (0.0, 0.0))
     monkeypatch.setattr("proof.chaos.harms.time", SimpleNamespace(monotonic=iter(range(10)).__next__))
-    done, played = Counter(), Counter()
+    injected, attempted = Counter(), Counter()
 
     def harm(ending):
-        played[ending] += 1
+        attempted[ending] += 1
         if ending is not None:
             raise ending
 
     endings = (None, Refused("no worker leads"), ServersError("the server is gone"))
-    torment({str(one): partial(harm, one) for one in endings}, random.Random(1), done, 6.0)
-    assert min(played[one] for one in endings) > 0
-    assert done == {"None": played[None]}
+    torment({str(error): partial(harm, error) for error in endings}, random.Random(1), injected, 6.0)
+    assert min(attempted[error] for error in endings) > 0
+    assert injected == {"None": attempted[None]}

@@ -1,4 +1,4 @@
-"""The pure half of the configuration: what is taken, what is newer, and whether a lost write has happened."""
+"""These tests check the configuration's pure rules: validation, ordering and unanswered writes."""
 
 import json
 import random
@@ -15,7 +15,7 @@ from app.consistency.eventual import INITIAL, Copy, encoded, has_happened, merge
 from app.errors import InDoubt, Malformed, Refused
 from app.zookeeper import client as zk
 
-# Numbers that every JSON library keeps, and text that can be written down.
+# Numbers that every JSON library preserves, and text that can be encoded as UTF-8.
 WORDS = st.text(st.characters(codec="utf-8"), max_size=8)
 PLAIN = st.none() | st.booleans() | st.integers(-(2**53), 2**53) | WORDS
 JSON = st.recursive(
@@ -26,7 +26,7 @@ CONFIGURATIONS = st.dictionaries(WORDS, JSON, max_size=4).flatmap(
     lambda others: SIZES.map(lambda size: {**others, "chunk_size": size})
 )
 
-# Every way in which kazoo says that nobody has answered.
+# Every exception with which kazoo reports a missing reply.
 UNANSWERED = (
     exceptions.ConnectionLoss,
     exceptions.SessionExpiredError,
@@ -49,18 +49,18 @@ OUT_OF_RANGE = ("0", "-1", "1000001", "true", "1.0", '"1024"', "null", "[]", "9"
 
 
 @pytest.mark.parametrize("data", MALFORMED.values(), ids=MALFORMED)
-def test_what_is_no_configuration_is_not_understood_and_the_reason_is_one_line(data):
+def test_malformed_data_is_rejected_with_a_one_line_reason(data):
     with pytest.raises(Malformed, match=r"^no valid configuration: [^\n]+\Z"):
         parse(data)
 
 
 @pytest.mark.parametrize("size", OUT_OF_RANGE, ids=lambda size: size[:8])
-def test_a_chunk_size_that_is_no_whole_number_in_range_is_not_understood(size):
+def test_chunk_size_must_be_an_integer_in_range(size):
     with pytest.raises(Malformed):
         parse(f'{{"chunk_size": {size}}}'.encode())
 
 
-def test_the_ends_of_the_range_belong_to_it_and_the_reason_names_the_key():
+def test_the_range_is_inclusive_and_the_error_names_the_key():
     for size in (1, 1_000_000):
         assert parse(json.dumps({"chunk_size": size}).encode()) == {"chunk_size": size}
     for data in (b"{}", b'{"chunk_size": 0}'):
@@ -69,25 +69,25 @@ def test_the_ends_of_the_range_belong_to_it_and_the_reason_names_the_key():
 
 
 @given(CONFIGURATIONS)
-def test_keys_that_nobody_here_knows_are_kept(value):
+def test_unknown_keys_are_kept(value):
     assert parse(encoded(value)) == value
     assert parse(json.dumps(value).encode()) == value
 
 
 @pytest.mark.parametrize("name", ["model_config", "__class__", "self", "data", "", "copy"])
-def test_no_key_means_anything_to_the_schema_itself(name):
+def test_no_key_collides_with_the_schemas_own_attributes(name):
     assert parse(encoded({"chunk_size": 1, name: "x"}))[name] == "x"
 
 
 @given(CONFIGURATIONS, st.dictionaries(WORDS, JSON, max_size=3))
-def test_a_change_is_laid_over_and_the_rest_is_kept(current, change):
+def test_merging_a_change_keeps_the_other_keys(current, change):
     before = dict(current)
     assert merged(current, change) == {**before, **change}
     assert current == before
 
 
 @given(st.lists(st.integers(-1, 50)))
-def test_a_copy_never_goes_back_whatever_it_is_offered(zxids):
+def test_a_copy_never_goes_back_to_an_older_version(zxids):
     held = Copy()
     for zxid in zxids:
         offered = Copy(zxid, {"chunk_size": 1})
@@ -106,7 +106,7 @@ def test_a_copy_never_goes_back_whatever_it_is_offered(zxids):
     + [{"chunk_size": 1, "x": odd} for odd in (float("nan"), float("inf"), "\ud800", 10**5000)],
     ids=["nothing", "zero", "text", "true", "nan", "inf", "half a letter", "a huge number"],
 )
-def test_what_could_not_be_read_back_is_never_encoded(value):
+def test_a_value_that_cannot_be_parsed_back_is_not_encoded(value):
     with pytest.raises(Malformed, match=r"^no valid configuration: [^\n]+\Z"):
         encoded(value)
 
@@ -116,14 +116,14 @@ def test_a_configuration_over_a_znodes_limit_is_refused_before_it_is_sent():
         encoded({"chunk_size": 1, "x": "a" * zk.MAX_ZNODE_BYTES})
 
 
-def test_of_a_first_write_it_is_known_too():
+def test_the_outcome_of_a_first_write_is_known():
     assert has_happened(-1, b"ours", -1, b"") is False
     assert has_happened(-1, b"ours", 0, b"ours") is True
 
 
 @given(st.integers(0, 6), st.randoms(use_true_random=False))
-def test_what_is_said_of_an_unanswered_write_is_never_wrong(steps, choose):
-    """The model knows what nobody in life can: whether our write, somewhere under way, was carried out."""
+def test_the_inferred_outcome_of_an_unanswered_write_is_never_wrong(steps, choose):
+    """Unlike a real client, the model knows whether the write in flight was applied."""
     store = _Store()
     ours, sent = encoded({"chunk_size": 2}), store.version
     happened = False
@@ -132,15 +132,15 @@ def test_what_is_said_of_an_unanswered_write_is_never_wrong(steps, choose):
             store.rival()
         elif not happened:
             happened = store.set(ours, sent)
-        told = has_happened(sent, ours, store.version, store.data)
-        assert told in (None, happened)
-        if told is None:
-            assert store.version > sent + 1  # it gives up only where it must
+        inferred = has_happened(sent, ours, store.version, store.data)
+        assert inferred in (None, happened)
+        if inferred is None:
+            assert store.version > sent + 1  # unknown only if the version can't decide it
 
 
 @dataclass
 class _Store:
-    """The configuration znode in memory, and rivals who publish to it."""
+    """An in-memory configuration znode, to which rival clients can publish."""
 
     data: bytes = b'{"chunk_size": 1}'
     version: int = 0
@@ -159,7 +159,7 @@ class _Store:
 
 
 class _Unreliable:
-    """A client of the store as publish() uses it. A write may be lost, or arrive late; answers get lost."""
+    """A fake client for publish() that loses or delays writes and loses replies."""
 
     connected = True
 
@@ -184,10 +184,10 @@ class _Unreliable:
             self._late.append((data, version))
         if fate in ("late", "lost"):
             return _Answer(exceptions.ConnectionLoss())
-        done = self._arrive(data, version)
+        applied = self._arrive(data, version)
         if fate == "answer lost":
             return _Answer(exceptions.ConnectionLoss())
-        return _Answer(self._stat() if done else exceptions.BadVersionError())
+        return _Answer(self._stat() if applied else exceptions.BadVersionError())
 
     def _meanwhile(self):
         while self._late and self._choose.random() < 0.5:
@@ -200,10 +200,10 @@ class _Unreliable:
             self._arrive(*late)
 
     def _arrive(self, data, version):
-        done = self._store.set(data, version)
-        if done:
+        applied = self._store.set(data, version)
+        if applied:
             self.ours.append(self._store.mzxid)
-        return done
+        return applied
 
     def _stat(self):
         return SimpleNamespace(version=self._store.version, mzxid=self._store.mzxid)
@@ -211,7 +211,7 @@ class _Unreliable:
 
 @dataclass
 class _Answer:
-    """What kazoo's asynchronous calls return, already there."""
+    """An already completed result of an asynchronous kazoo call."""
 
     value: object
 
@@ -223,7 +223,7 @@ class _Answer:
 
 
 @given(st.integers(0, 2**32))
-def test_a_change_is_applied_once_or_never_whatever_is_lost_or_late(seed):
+def test_a_change_is_applied_at_most_once_despite_loss_and_delay(seed):
     store = _Store()
     client = _Unreliable(store, random.Random(seed))
     published = None
@@ -241,11 +241,11 @@ def test_a_change_is_applied_once_or_never_whatever_is_lost_or_late(seed):
     assert not rivals or end["theirs"] == max(int(str(parse(write)["theirs"])) for write in rivals)
 
 
-# In place of chance: whatever is sent arrives and is answered, and nobody else publishes.
+# A replacement for random.Random: every write arrives and is answered, and no rival publishes.
 ALL_IS_WELL = SimpleNamespace(random=lambda: 1.0, choice=lambda fates: "answered")
 
 
-def test_a_write_that_was_lost_and_overtaken_casts_no_doubt_on_the_next():
+def test_a_lost_and_overtaken_write_does_not_put_the_retry_in_doubt():
     store = _Store()
     client = _Unreliable(store, ALL_IS_WELL)
     endings, answered = iter(("lost", "beaten", "done")), client.set_async
@@ -261,7 +261,7 @@ def test_a_write_that_was_lost_and_overtaken_casts_no_doubt_on_the_next():
 
 
 @pytest.mark.parametrize("lost", UNANSWERED)
-def test_a_change_that_was_never_sent_is_refused_and_one_that_was_is_in_doubt(lost):
+def test_an_unsent_change_is_refused_and_an_unanswered_one_is_in_doubt(lost):
     client = _Unreliable(_Store(), random.Random(0))
     answers = {"get": _Answer(lost()), "set": _Answer(lost())}
     client.get_async = lambda path, watch=None: answers["get"]
@@ -274,7 +274,7 @@ def test_a_change_that_was_never_sent_is_refused_and_one_that_was_is_in_doubt(lo
     assert doubt.value.ask_again == {"ours": "x"}
 
 
-def test_bytes_that_are_no_object_are_replaced_by_the_next_publisher():
+def test_a_malformed_configuration_is_replaced_by_the_next_publisher():
     store = _Store(data=b"__import__('os').abort()")
     publish(_Unreliable(store, ALL_IS_WELL), {"x": 1})
     assert parse(store.data) == {**INITIAL, "x": 1}

@@ -1,4 +1,4 @@
-"""A copy is on the disk whole or not at all, and synced before anybody relies on it."""
+"""These tests check that a copy is written atomically, and synced before anything relies on it."""
 
 import errno
 import os
@@ -19,11 +19,12 @@ def disk(tmp_path):
 
 
 def everything(disk):
+    """Return the names of all files in the disk's folder."""
     return [found.name for found in disk.folder.iterdir()]
 
 
 @pytest.mark.parametrize("payload", PAYLOADS, ids=["nothing", "text", "not UTF-8", "a megabyte"])
-def test_a_copy_is_read_back_byte_for_byte_also_by_the_next_process(disk, payload):
+def test_a_copy_is_read_back_exactly_also_after_a_restart(disk, payload):
     assert disk.save("job", payload) is True
     for reader in (disk, Disk(disk.folder)):
         assert reader.load("job", sha256(payload)) == payload
@@ -32,7 +33,7 @@ def test_a_copy_is_read_back_byte_for_byte_also_by_the_next_process(disk, payloa
     assert everything(disk) == [f"job.{sha256(payload)}"]
 
 
-def test_copies_of_different_payloads_stand_beside_each_other(disk):
+def test_copies_of_different_payloads_coexist(disk):
     disk.save("job", b"one")
     disk.save("job", b"other")
     disk.discard("job", sha256(b"one"))
@@ -40,14 +41,14 @@ def test_copies_of_different_payloads_stand_beside_each_other(disk):
     assert disk.load("job", sha256(b"other")) == b"other"
 
 
-def test_a_copy_that_is_not_there_is_none_and_is_discarded_in_silence(disk):
+def test_a_missing_copy_loads_as_none_and_can_be_discarded(disk):
     assert disk.load("job", sha256(b"payload")) is None
     assert not disk.may_hold("job")
     disk.discard("job", sha256(b"payload"))
 
 
 @pytest.mark.parametrize("damaged", [b"", b"paxload", b"payload and more"])
-def test_a_damaged_copy_is_noticed_and_mended_by_saving_again(disk, damaged):
+def test_a_damaged_copy_is_detected_and_repaired_by_saving_again(disk, damaged):
     disk.save("job", b"payload")
     (disk.folder / f"job.{sha256(b'payload')}").write_bytes(damaged)
     assert disk.load("job", sha256(b"payload")) is None
@@ -66,14 +67,14 @@ def test_a_copy_that_cannot_be_read_is_lost(disk, monkeypatch):
 
 
 @pytest.mark.parametrize("name", ["../evil", "a/b", "", ".hidden", "a" * 101])
-def test_an_id_that_is_no_name_never_reaches_the_disk(disk, name):
+def test_an_invalid_id_never_reaches_the_disk(disk, name):
     with pytest.raises(ValueError, match="can't be a name"):
         disk.save(name, b"payload")
     assert everything(disk) == []
 
 
 class Calls:
-    """The calls that matter (Pillai et al., OSDI 2014), in their order, each with what it was called on."""
+    """Records the file calls that matter for crash safety (Pillai et al., OSDI 2014), with their inodes."""
 
     def __init__(self, monkeypatch):
         self.made = []  # (call, inode)
@@ -97,7 +98,7 @@ class Calls:
         return call
 
 
-def test_a_copy_is_written_synced_renamed_and_its_folder_synced_in_this_order(disk, monkeypatch):
+def test_save_writes_syncs_renames_and_then_syncs_the_folder(disk, monkeypatch):
     calls = Calls(monkeypatch)
     disk.save("job", b"payload")
     file = (disk.folder / f"job.{sha256(b'payload')}").stat().st_ino
@@ -105,14 +106,14 @@ def test_a_copy_is_written_synced_renamed_and_its_folder_synced_in_this_order(di
     assert calls.made == [("write", file), ("fsync", file), ("rename", file), ("fsync folder", folder)]
 
 
-def test_a_write_that_takes_only_a_part_goes_on(disk, monkeypatch):
+def test_a_short_write_is_continued(disk, monkeypatch):
     write = os.write
     monkeypatch.setattr(os, "write", lambda handle, data: write(handle, data[:3]))
     disk.save("job", b"0123456789")
     assert disk.load("job", sha256(b"0123456789")) == b"0123456789"
 
 
-def test_a_discarded_copy_is_gone_also_after_the_power_fails(disk, monkeypatch):
+def test_discard_syncs_the_folder(disk, monkeypatch):
     disk.save("job", b"payload")
     calls = Calls(monkeypatch)
     disk.discard("job", sha256(b"payload"))
@@ -128,7 +129,7 @@ def test_a_new_folder_is_synced_into_its_parents(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("call", ["write", "fsync", "rename"])
-def test_a_disk_that_fails_keeps_nothing_and_later_works_again(disk, monkeypatch, call):
+def test_a_failed_save_leaves_nothing_and_can_be_retried(disk, monkeypatch, call):
     def fails(*_):
         raise OSError(errno.ENOSPC, "No space left on device")
 
@@ -142,7 +143,7 @@ def test_a_disk_that_fails_keeps_nothing_and_later_works_again(disk, monkeypatch
 
 
 def test_a_folder_that_cannot_be_synced_is_an_error(disk, monkeypatch):
-    """The power may take the copy, so there is none."""
+    """A power failure could lose the copy, so it does not count as saved."""
     fsync = os.fsync
 
     def fails_on_folders(handle):
@@ -159,11 +160,11 @@ def test_a_folder_that_cannot_be_synced_is_an_error(disk, monkeypatch):
     assert disk.save("job", b"payload") is True
 
 
-def test_what_a_writer_left_unfinished_when_it_died_is_no_copy_and_is_cleared_away(disk):
+def test_a_dead_writers_temporary_file_is_ignored_and_removed(disk):
     disk.save("job", b"payload")
     for name, age_s in ((".writing-dead", 3600), (".writing-alive", 0)):
         (disk.folder / name).write_bytes(b"pay")
         os.utime(disk.folder / name, (time.time() - age_s,) * 2)
-    again = Disk(disk.folder)
-    assert set(everything(again)) == {f"job.{sha256(b'payload')}", ".writing-alive"}
-    assert not again.may_hold(".writing-alive")
+    reopened = Disk(disk.folder)
+    assert set(everything(reopened)) == {f"job.{sha256(b'payload')}", ".writing-alive"}
+    assert not reopened.may_hold(".writing-alive")

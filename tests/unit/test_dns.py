@@ -1,4 +1,4 @@
-"""While DNS is silent, who needs a name waits for it, and nobody else does."""
+"""These tests check that a slow DNS lookup blocks only the callers that need the name."""
 
 import socket
 import threading
@@ -16,12 +16,12 @@ from app.zookeeper.connection import client_of
 from app.zookeeper.surroundings import around
 
 NAME = "zookeeper"
-# Patience costs nothing: it is waited for this long only where the event loop stands still.
+# A long timeout costs nothing, because it expires only if the event loop is blocked.
 STUCK_S = 60.0
 
 
 class Resolver:
-    """In the place of getaddrinfo: of NAME it says nothing until it is told to."""
+    """A fake getaddrinfo that blocks on NAME until ``speak`` is set."""
 
     def __init__(self):
         self.asked = 0
@@ -64,7 +64,7 @@ def dns(monkeypatch):
     ],
     ids=["kazoo's rounds", "a link", "another worker"],
 )
-def test_others_go_on_while_a_name_is_looked_up(dns, look_up):
+def test_other_threads_run_while_a_name_is_looked_up(dns, look_up):
     listener = eventlet.listen(("127.0.0.1", 0))
     found = eventlet.spawn(look_up, listener.getsockname()[1])
     dns.wait_until_asked()
@@ -72,24 +72,24 @@ def test_others_go_on_while_a_name_is_looked_up(dns, look_up):
     assert found.wait() == ["127.0.0.1"]
 
 
-def test_servers_that_were_known_are_tried_while_dns_is_silent(dns):
-    one = client_of(f"{NAME}:1")._connection
+def test_known_servers_are_tried_while_dns_is_silent(dns):
+    connection = client_of(f"{NAME}:1")._connection
     dns.speak.set()
-    known = one._expand_client_hosts()
+    known = connection._expand_client_hosts()
     while module._answers:
         eventlet.sleep(0.01)
     dns.speak.clear()
-    assert one._expand_client_hosts() == known != []
+    assert connection._expand_client_hosts() == known != []
 
 
-def test_connecting_ends_at_its_deadline_and_however_often_one_thread_waits(dns):
+def test_connect_times_out_and_retries_share_one_lookup(dns):
     for _ in range(9):
         with pytest.raises(Unreachable, match=f"^DNS doesn't answer, .*'{NAME}': .* ZK_HOSTS=.*$"):
             zk.connect(f"{NAME}:2181", session_timeout_s=10, deadline_s=0.05)
     assert dns.asked == 1
 
 
-def test_a_worker_lives_meanwhile_and_can_be_ended(dns, tmp_path):
+def test_a_worker_stays_healthy_and_can_stop_while_dns_is_silent(dns, tmp_path):
     environ = {"ZK_HOSTS": f"{NAME}:2181", "SHARED_DIR": f"{tmp_path}/s", "BACKUP_DIR": f"{tmp_path}/b"}
     settings, local = Settings.from_environment(environ), WorkerSettings.from_environment(environ)
     quiet = {"on_cluster": lambda: None, "on_job": lambda job: None, "on_step": lambda step, job_id: None}
@@ -107,12 +107,12 @@ def test_a_worker_lives_meanwhile_and_can_be_ended(dns, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["nobody", "two..dots", "x" * 64 + ".example"])
-def test_a_name_that_nobody_knows_is_said_so(name, dns):
+def test_an_unknown_name_is_reported(name, dns):
     with pytest.raises(Unreachable, match=f"^the name '{name}' of ZooKeeper is unknown here: "):
         zk.connect(f"{name}:2181", session_timeout_s=10)
 
 
-def test_a_name_is_asked_for_again_after_a_moment_without_room_for_a_thread(monkeypatch):
+def test_a_lookup_works_again_after_a_thread_failed_to_start(monkeypatch):
     def no_room(thread):
         raise RuntimeError("can't start new thread")
 

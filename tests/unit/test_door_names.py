@@ -1,4 +1,4 @@
-"""Who is answered, and what the settings say of it: the decisions alone."""
+"""These tests check which hosts and origins a worker accepts, and the settings for them, without a server."""
 
 import socket
 from pathlib import Path
@@ -37,7 +37,7 @@ def test_our_names_and_every_address_are_known(host):
         "x.lesson.example.org",
     ],
 )  # fmt: skip
-def test_a_name_that_leads_here_without_being_ours_is_not(host):
+def test_a_foreign_host_name_is_not_known(host):
     assert not OURS.knows(host)
 
 
@@ -77,16 +77,17 @@ OWN, LESSON = "http://localhost:8080", "https://lesson.example.org"  # the secon
         (f"{LESSON}.evil.example", None, False),
     ],
 )
-def test_a_change_is_asked_for_by_our_page_or_a_program(origin, site, trusted):
+def test_only_our_page_a_trusted_origin_or_a_program_is_trusted(origin, site, trusted):
     assert OURS.trusts(origin, site, "localhost:8080") is trusted
 
 
 def local(monkeypatch, **environ):
+    """Return the worker settings for this environment, without checking that folders are writable."""
     monkeypatch.setattr(settings, "_writable", lambda name, text: Path(text))
     return WorkerSettings.from_environment(environ)
 
 
-def test_a_pod_is_called_by_its_name_and_by_its_services(monkeypatch):
+def test_a_pod_knows_its_own_name_and_its_service_names(monkeypatch):
     given = local(
         monkeypatch,
         ALLOWED_HOSTS="Lesson.Example.org, two",
@@ -102,7 +103,7 @@ def test_a_pod_is_called_by_its_name_and_by_its_services(monkeypatch):
     assert not names.knows("master-service.other")
 
 
-def test_nothing_given_means_no_probe_port_and_no_further_names(monkeypatch):
+def test_by_default_there_is_no_probe_port_and_no_extra_name(monkeypatch):
     given = local(monkeypatch)
     assert (given.probe_port, given.allowed_hosts, given.trusted_origins) == (None, frozenset(), frozenset())
 
@@ -116,7 +117,7 @@ def test_nothing_given_means_no_probe_port_and_no_further_names(monkeypatch):
         ("UPLOAD_TIMEOUT_S", "0"),
     ],
 )  # fmt: skip
-def test_what_makes_no_sense_is_refused_in_one_line(monkeypatch, name, text):
+def test_an_invalid_setting_is_refused_in_one_line(monkeypatch, name, text):
     with pytest.raises(BadSettingError) as refused:
         local(monkeypatch, **{name: text})
     assert str(refused.value).startswith(f"{name}: ")

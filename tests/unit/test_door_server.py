@@ -1,4 +1,4 @@
-"""How many are let in at once, and how long they may take: one small server, in this process."""
+"""These tests check the web server's connection limits and timeouts on a small in-process server."""
 
 import errno
 import json
@@ -18,7 +18,7 @@ PATIENCE_S = 20.0
 
 
 class Door:
-    """A server in a green thread of its own: it answers with the body that came, or holds on to a request."""
+    """A server in its own green thread that echoes the request body, or blocks on requests for /hold."""
 
     def __init__(self, limits):
         self.listener = eventlet.listen(("127.0.0.1", 0))
@@ -48,14 +48,14 @@ class Door:
         return accepted
 
     def say(self, data, address="127.0.0.1"):
-        """A connection on which this was sent."""
+        """Open a connection, send the data, and return the connection."""
         connection = eventlet.connect(("127.0.0.1", self.port), bind=(address, 0))
         self.callers.append(connection)
         connection.sendall(data)
         return connection
 
     def hold(self, count, address="127.0.0.1"):
-        """So many requests that are being served."""
+        """Send this many blocking requests, and wait until the server is handling all of them."""
         wanted = self.held + count
         for _ in range(count):
             self.say(b"GET /hold HTTP/1.1\r\n\r\n", address)
@@ -63,7 +63,7 @@ class Door:
             eventlet.sleep(0.01)
 
     def close(self):
-        """Once every connection has been ended by both sides."""
+        """Stop the server, and wait until both sides have closed every connection."""
         if not self.let_go.ready():
             self.let_go.send()
         for connection in self.callers:
@@ -78,6 +78,7 @@ class Door:
 
 @pytest.fixture
 def open_door():
+    """Yield a function that starts a server with the given limits."""
     doors = []
 
     def opened(**limits):
@@ -91,19 +92,19 @@ def open_door():
 
 
 def heard(connection):
-    """All that is answered, until the connection is closed."""
-    got = bytearray()
+    """Return everything that is received until the connection closes."""
+    received = bytearray()
     with suppress(ConnectionError):
         while piece := connection.recv(1 << 20):
-            got += piece
-    return bytes(got)
+            received += piece
+    return bytes(received)
 
 
 GET = b"GET / HTTP/1.1\r\nConnection: close\r\n\r\n"
 
 
 @pytest.mark.parametrize("started", [b"", b"GET / HT", b"GET / HTTP/1.1\r\nX: "])
-def test_who_waits_without_a_whole_request_makes_room(open_door, started):
+def test_a_connection_without_a_complete_request_is_evicted(open_door, started):
     door = open_door(connections=20)
     waiting = [door.say(started) for _ in range(200)]
 
@@ -111,7 +112,7 @@ def test_who_waits_without_a_whole_request_makes_room(open_door, started):
     assert heard(waiting[0]) == b"", "the oldest has gone"
 
 
-def test_of_one_address_only_so_many_are_served(open_door):
+def test_connections_per_address_are_limited(open_door):
     door = open_door(connections=20)
     door.hold(15)
 
@@ -122,7 +123,7 @@ def test_of_one_address_only_so_many_are_served(open_door):
     assert heard(door.say(GET, "127.0.0.2")).startswith(b"HTTP/1.1 200 "), "another one comes in"
 
 
-def test_who_finds_all_being_served_is_told_so(open_door):
+def test_a_full_server_answers_503_until_it_has_room(open_door):
     door = open_door(connections=20)
     door.hold(15)
     door.hold(5, "127.0.0.2")
@@ -136,8 +137,8 @@ def test_who_finds_all_being_served_is_told_so(open_door):
 @pytest.mark.parametrize(
     "request_", [b"POST / HTTP/1.1\r\nContent-Length: 9000\r\n\r\nabc", b"GET /large HTTP/1.1\r\n\r\n"]
 )
-def test_who_keeps_us_waiting_makes_room(open_door, monkeypatch, request_):
-    """With a body that doesn't come, or an answer that isn't taken; who is served well stays."""
+def test_a_stalled_client_is_evicted(open_door, monkeypatch, request_):
+    """Its body doesn't arrive, or it doesn't read the response. A client that isn't stalled stays."""
     monkeypatch.setattr("app.web.connections._STEP_S", 0.3)
     door = open_door(connections=20)
     door.hold(1)
@@ -158,7 +159,7 @@ def test_who_keeps_us_waiting_makes_room(open_door, monkeypatch, request_):
     ],
     ids=["requests", "chunks"],
 )
-def test_who_sends_much_at_once_has_no_two_turns_in_a_row(open_door, much):
+def test_a_client_that_sends_much_at_once_does_not_starve_others(open_door, much):
     door = open_door()
     turns, ended = 0, eventlet.spawn(heard, door.say(much + GET))
 
@@ -169,7 +170,7 @@ def test_who_sends_much_at_once_has_no_two_turns_in_a_row(open_door, much):
     assert turns > 500
 
 
-def test_a_head_that_breaks_off_is_no_request(open_door):
+def test_a_truncated_request_head_is_not_handled(open_door):
     door = open_door()
     connection = door.say(b"POST /hold HTTP/1.1\r\nOrigin: http://ev")
     connection.shutdown(socket.SHUT_WR)
@@ -185,7 +186,7 @@ def test_a_head_that_breaks_off_is_no_request(open_door):
     ],
     ids=["a head", "a body"],
 )
-def test_what_drips_comes_to_an_end(open_door, limit, begun, more, ending):
+def test_a_slowly_sent_head_or_body_times_out(open_door, limit, begun, more, ending):
     connection = open_door(**{limit: 0.3, "silence_s": PATIENCE_S}).say(begun)
     answer = eventlet.spawn(heard, connection)
     with suppress(ConnectionError):
@@ -195,13 +196,13 @@ def test_what_drips_comes_to_an_end(open_door, limit, begun, more, ending):
     assert answer.wait()[:13] == ending
 
 
-def test_a_body_of_which_nobody_reads_the_rest_comes_to_an_end(open_door):
+def test_draining_an_unread_body_times_out(open_door):
     door = open_door(body_s=0.3, silence_s=PATIENCE_S)
     connection = door.say(b"POST / HTTP/1.1\r\nContent-Length: 9000000\r\n\r\n" + bytes(2 << 20))
     assert heard(connection).startswith(b"HTTP/1.1 200 ")
 
 
-def test_slow_between_requests_is_not_slow_in_one(open_door):
+def test_idle_time_between_requests_does_not_count_for_the_head_timeout(open_door):
     door = open_door(head_s=0.2, silence_s=PATIENCE_S)
     connection = door.say(b"GET / HTTP/1.1\r\n\r\n")
     while b"well" not in connection.recv(1 << 20):
@@ -212,7 +213,7 @@ def test_slow_between_requests_is_not_slow_in_one(open_door):
 
 
 @pytest.mark.parametrize("why", [errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ECONNABORTED, errno.EPROTO])
-def test_a_connection_that_cannot_be_accepted_ends_nothing(open_door, monkeypatch, why):
+def test_the_server_survives_a_failed_accept(open_door, monkeypatch, why):
     door = open_door()
     accept, failures = door.listener.accept, iter([why] * 3)
 
@@ -227,7 +228,7 @@ def test_a_connection_that_cannot_be_accepted_ends_nothing(open_door, monkeypatc
     assert heard(door.say(GET)).startswith(b"HTTP/1.1 200 ")
 
 
-def test_a_body_that_stops_arriving_is_the_senders_trouble():
+def test_a_stalled_body_gets_408():
     wire = Mock(read=Mock(side_effect=TimeoutError("silence")))
     with (
         Flask(__name__).test_request_context(environ_overrides={"wsgi.input": wire}),
@@ -238,7 +239,7 @@ def test_a_body_that_stops_arriving_is_the_senders_trouble():
 
 
 @pytest.mark.parametrize(("api", "names_nodes"), [("10.0.0.1", True), (None, False)])
-def test_too_few_workers_in_a_cluster_may_be_its_nodes_trouble(api, names_nodes, monkeypatch):
+def test_too_few_workers_suggests_checking_nodes_only_in_kubernetes(api, names_nodes, monkeypatch):
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
     if api:
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", api)
@@ -251,7 +252,7 @@ def test_too_few_workers_in_a_cluster_may_be_its_nodes_trouble(api, names_nodes,
 @pytest.mark.parametrize(
     "head", [b"\x16\x03\x01\x02\x00\r\n\r\n", b"GET\r\n\r\n", b"GET / HTTP/9.9\r\n\r\n", b"A B C D\r\n\r\n"]
 )
-def test_what_is_no_request_gets_a_sentence(open_door, head):
+def test_a_malformed_request_gets_a_json_error(open_door, head):
     head, _, body = heard(open_door().say(head)).partition(b"\r\n\r\n")
     assert head.split()[1] in (b"400", b"505")
     assert json.loads(body)["error"]

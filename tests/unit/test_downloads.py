@@ -1,4 +1,4 @@
-"""A result is downloaded under its upload's name, in parts if asked, and not twice."""
+"""These tests check the download of a result: its file name, range requests and conditional requests."""
 
 from urllib.parse import unquote
 
@@ -18,7 +18,7 @@ FILE = "6f6ff9a4-9fd0-4ff5-b9b1-0b5f6b2a4e11.1.2a.png"
 
 @pytest.fixture
 def get(tmp_path, monkeypatch):
-    """Asks for a result; headers by name, with "_" for "-"."""
+    """Return a function that requests a result. Headers are keyword arguments, with "_" for "-"."""
     monkeypatch.setattr(downloads, "_BLOCK_BYTES", 100)
     path = tmp_path / FILE
     path.write_bytes(DATA)
@@ -36,7 +36,7 @@ def get(tmp_path, monkeypatch):
     return ask
 
 
-def test_the_whole_of_it_has_its_upload_s_name_a_length_and_an_etag(get):
+def test_a_full_download_has_the_uploads_name_a_length_and_an_etag(get):
     answer = get()
 
     assert (answer.status_code, answer.data) == (200, DATA)
@@ -61,7 +61,7 @@ def test_the_whole_of_it_has_its_upload_s_name_a_length_and_an_etag(get):
         ("2559-99999", 2559, 2559),
     ],
 )
-def test_a_part_of_it(get, wanted, first, last):
+def test_a_range_request_gets_206_and_those_bytes(get, wanted, first, last):
     answer = get(Range=f"bytes={wanted}")
     assert (answer.status_code, answer.data) == (206, DATA[first : last + 1])
     assert answer.headers["Content-Range"] == f"bytes {first}-{last}/{len(DATA)}"
@@ -69,7 +69,7 @@ def test_a_part_of_it(get, wanted, first, last):
 
 
 @pytest.mark.parametrize("wanted", ["2560-", "99999-100000", "-0"])
-def test_a_part_that_is_not_there(get, wanted):
+def test_an_unsatisfiable_range_gets_416(get, wanted):
     answer = get(Range=f"bytes={wanted}")
     assert answer.status_code == 416
     assert answer.headers["Content-Range"] == f"bytes */{len(DATA)}"
@@ -79,12 +79,12 @@ def test_a_part_that_is_not_there(get, wanted):
 @pytest.mark.parametrize(
     "header", ["items=0-5", "bytes=0-5,7-9", "bytes=5-2", "bytes=x", "0-5", "bytes=" + "9" * 5000 + "-"]
 )
-def test_what_is_no_single_range_of_bytes_gets_the_whole(get, header):
+def test_an_invalid_or_multiple_range_gets_the_whole_file(get, header):
     answer = get(Range=header)
     assert (answer.status_code, answer.data) == (200, DATA)
 
 
-def test_who_has_it_is_told_so(get):
+def test_a_matching_if_none_match_gets_304(get):
     etag = get().headers["ETag"]
     for known in (etag, f'"another", {etag}', "*"):
         answer = get(If_None_Match=known, Range="bytes=0-5")
@@ -93,7 +93,7 @@ def test_who_has_it_is_told_so(get):
     assert get(If_None_Match='"another"').status_code == 200
 
 
-def test_a_part_is_sent_only_of_what_the_other_parts_are_of(get):
+def test_if_range_and_if_match_are_checked_against_the_etag(get):
     etag = get().headers["ETag"]
     assert get(If_Range=etag, Range="bytes=0-5").data == DATA[:6]
     assert get(If_Range='"another"', Range="bytes=0-5").data == DATA
@@ -105,22 +105,22 @@ def test_a_part_is_sent_only_of_what_the_other_parts_are_of(get):
 
 
 @pytest.mark.parametrize("part", [{}, {"Range": "bytes=0-5"}, {"Range": "bytes=9999-"}])
-def test_its_head_alone_is_never_that_of_a_part(get, part):
+def test_a_head_request_ignores_the_range(get, part):
     answer = get("HEAD", **part)
     assert (answer.status_code, answer.data, answer.headers["Content-Length"]) == (200, b"", str(len(DATA)))
 
 
-def test_what_is_no_longer_kept_is_gone(get, tmp_path):
+def test_a_removed_result_gets_410(get, tmp_path):
     (tmp_path / FILE).unlink()
     assert get().status_code == 410
 
 
 @given(st.text(min_size=1))
-def test_any_name_arrives_as_it_was(name):
+def test_any_file_name_round_trips_through_content_disposition(name):
     try:
         name.encode()
     except UnicodeEncodeError:
-        return  # half a letter; the receiver leaves those out
+        return  # a lone surrogate, which is removed when the upload is received
     header = disposition(name)
 
     assert header.isascii()

@@ -1,4 +1,4 @@
-"""Who has to do what, seeing which line: every combination of a small world, not a sample."""
+"""These tests check the election rules on every possible queue of up to three candidates."""
 
 from dataclasses import replace
 from itertools import count, permutations, product
@@ -13,7 +13,10 @@ GONE = "gone~0~0000000000"
 
 
 def lines():
-    """Up to three in line, any of them or one who is gone in any office, the second ready or not."""
+    """Yield every queue of up to three seats.
+
+    The primary and the backup are each any seat, a departed one or none. The second seat is ready or not.
+    """
     in_office = (None, GONE, *SEATS)
     for length in range(4):
         for seats in {tuple(sorted(chosen)) for chosen in permutations(SEATS, length)}:
@@ -25,17 +28,17 @@ EVERY_LINE = list(lines())
 EVERY_CASE = [(mine, line) for line in EVERY_LINE for mine in (None, GONE, *SEATS)]
 
 
-def test_the_world_is_not_empty():
+def test_the_cases_cover_every_step_except_let_pass():
     assert len(EVERY_CASE) == 8 * 5 * 5 * 3 * 5
     assert {next_step(mine, line) for mine, line in EVERY_CASE} == set(Step) - {Step.LET_PASS}
 
 
-def test_who_has_no_seat_sits_down_and_does_nothing_else():
+def test_a_worker_takes_a_seat_exactly_if_it_has_none():
     for mine, line in EVERY_CASE:
         assert (next_step(mine, line) is Step.SIT_DOWN) == (mine not in line.seats)
 
 
-# Who may do what: never two lead in one epoch, whatever parts of the line they see.
+# The precondition of each step. No epoch has two leaders, whatever part of the queue each worker sees.
 ONLY_IF = {
     Step.LEAD: lambda mine, line: mine == line.seats[0] == line.epoch.primary_seat,
     Step.DROP_BACKUP: lambda mine, line: mine == line.seats[0] == line.epoch.primary_seat,
@@ -53,7 +56,7 @@ ONLY_IF = {
 
 
 @pytest.mark.parametrize("step", ONLY_IF, ids=lambda step: step.name)
-def test_a_step_is_taken_only_by_who_may(step):
+def test_a_step_is_taken_only_when_its_precondition_holds(step):
     taken = [(mine, line) for mine, line in EVERY_CASE if next_step(mine, line) is step]
     assert all(ONLY_IF[step](mine, line) for mine, line in taken)
 
@@ -64,7 +67,7 @@ def test_the_first_in_line_raises_the_epoch_exactly_if_it_names_another():
         assert (next_step(mine, line) is Step.RAISE) == expected
 
 
-def test_a_backup_that_is_gone_or_no_longer_the_next_is_dropped_before_anything_else():
+def test_a_backup_that_is_not_second_in_line_is_dropped_first():
     for mine, line in EVERY_CASE:
         if line.seats and mine == line.seats[0] == line.epoch.primary_seat and line.epoch.backup_seat:
             following = line.seats[1] if len(line.seats) > 1 else None
@@ -73,8 +76,8 @@ def test_a_backup_that_is_gone_or_no_longer_the_next_is_dropped_before_anything_
 
 
 @pytest.mark.parametrize("length", [1, 2, 3])
-def test_from_any_start_the_first_leads_and_the_next_backs_it_up_once_it_is_ready(length):
-    """A run of the rules: who has to change something does, until nobody has to any more."""
+def test_any_start_converges_to_a_primary_and_a_backup(length):
+    """Apply the rules repeatedly until no worker has anything left to change."""
     for start in EVERY_LINE:
         if len(start.seats) != length:
             continue
@@ -94,9 +97,9 @@ def test_from_any_start_the_first_leads_and_the_next_backs_it_up_once_it_is_read
 
 
 class Cast:
-    """Workers come one after the other, and each does what the rules say until nobody has to any more.
+    """A model in which workers join one at a time and follow the rules until nothing changes.
 
-    Who doesn't say where it is runs release 11.0, or one before: it reads nothing of the others' machines.
+    A worker that doesn't name its machine runs release 11.0 or earlier, and ignores the others' machines.
     """
 
     def __init__(self):
@@ -107,7 +110,7 @@ class Cast:
         self.seats += (f"w~0{mark(machine)}~{next(self._numbers):010}",)
 
     def step(self, mine):
-        """Whether it has changed something."""
+        """Take this seat's next step, and return whether anything changed."""
         seats = self.seats
         place = backup_place(seats) if machine_of(mine) and len(seats) > 1 else 1
         line = Queue(seats, self.epoch, self.said.get((*seats, None)[place]))
@@ -115,7 +118,7 @@ class Cast:
             step = next_step(mine, line)
         else:
             bare = {seat: f"w~0~{seat[-10:]}" for seat in seats}
-            held = {one: bare.get(getattr(self.epoch, one)) for one in ("primary_seat", "backup_seat")}
+            held = {role: bare.get(getattr(self.epoch, role)) for role in ("primary_seat", "backup_seat")}
             old = Queue(tuple(bare.values()), replace(self.epoch, **held), line.next_ready_for)
             step = next_step(bare[mine], old)
         before = self.seats, self.epoch, dict(self.said)
@@ -145,7 +148,7 @@ class Cast:
 
 
 @pytest.mark.parametrize("order", [tuple, reversed])
-def test_two_machines_have_the_copies_where_there_are_two(order):
+def test_primary_and_backup_are_on_different_machines_if_possible(order):
     for machines in product(("m1", "m2", ""), repeat=5):
         cast = Cast()
         for machine in machines:
@@ -158,7 +161,7 @@ def test_two_machines_have_the_copies_where_there_are_two(order):
             assert machine_of(cast.epoch.primary_seat) != machine_of(cast.epoch.backup_seat)
 
 
-def test_seats_are_in_the_order_in_which_they_were_taken_and_each_names_its_holder():
+def test_seats_sort_by_sequence_number_and_name_their_holder():
     assert in_line(["b~ff~0000000002", "z~00~0000000001", "a~aa~0000000010"]) == (
         "z~00~0000000001",
         "b~ff~0000000002",

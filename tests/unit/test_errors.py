@@ -1,4 +1,4 @@
-"""app/errors.py says which errors stand there, and which elsewhere: it is right about both."""
+"""This test checks that app/errors.py correctly lists the errors that are defined in other packages."""
 
 import importlib
 import pkgutil
@@ -11,18 +11,19 @@ from app import errors
 
 
 def kinds(base=Exception):
+    """Yield all direct and indirect subclasses of ``base``."""
     for kind in base.__subclasses__():
         yield kind
         yield from kinds(kind)
 
 
-def test_every_error_of_app_stands_there_or_is_named_with_its_room():
+def test_every_error_is_defined_in_errors_py_or_listed_there():
     pytest.importorskip("distributed", reason="app.jobs.on_dask needs distributed, of requirements-dev.txt")
     for module in pkgutil.walk_packages(app.__path__, "app."):
         if not module.name.endswith("__main__"):
             importlib.import_module(module.name)
     listed = re.findall(r"^    (app\.\w+) +([\w, ]+)", errors.__doc__ or "", re.M)
-    named = {(room, name) for room, names in listed for name in names.split(", ")}
+    named = {(package, name) for package, names in listed for name in names.split(", ")}
 
     elsewhere = {
         (".".join(kind.__module__.split(".")[:2]), kind.__name__)

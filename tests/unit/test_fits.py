@@ -1,4 +1,4 @@
-"""What a job's records may name: what we give, and nothing else that a path or a number can say."""
+"""These tests check that a job's records accept only the job's own file names and bounded numbers."""
 
 import json
 import re
@@ -29,7 +29,7 @@ ELSEWHERE = [
 ]  # fmt: skip
 
 
-def test_what_we_write_fits():
+def test_valid_records_are_accepted():
     assert Plan.from_bytes(PLAN.to_bytes()) == PLAN
     assert Plan.from_bytes(OF_UPLOAD.to_bytes()) == OF_UPLOAD
     assert records.checked_offer(JOB_ID, "equalize", PLAN, OFFER) is OFFER
@@ -43,12 +43,12 @@ def test_what_we_write_fits():
 
 @pytest.mark.parametrize("named", ELSEWHERE, ids=repr)
 @pytest.mark.parametrize("plan", [PLAN, OF_UPLOAD], ids=["of an array", "of an upload"])
-def test_an_input_is_the_jobs_own(plan, named):
+def test_an_input_path_that_is_not_the_jobs_own_is_rejected(plan, named):
     assert not records.is_input(JOB_ID, plan, named)
 
 
 @given(st.text(alphabet="./0123456789abcdefinput\n\0-" + JOB_ID, max_size=80))
-def test_no_other_name_leads_out_of_the_jobs_folder(named):
+def test_no_accepted_input_path_leaves_the_jobs_files(named):
     for plan in (PLAN, OF_UPLOAD):
         if records.is_input(JOB_ID, plan, named):
             assert ".." not in named
@@ -62,13 +62,13 @@ def test_no_other_name_leads_out_of_the_jobs_folder(named):
         {"left": [2, 0]}, {"input": "/etc/passwd"}, {"input": f"uploads/{JOB_ID}.{SHA256}"},
     ],
 )  # fmt: skip
-def test_an_offer_is_of_its_plan(change):
+def test_an_offer_must_match_its_plan(change):
     with pytest.raises(Malformed):
         records.checked_offer(JOB_ID, "equalize", PLAN, OFFER.model_copy(update=change))
 
 
 @pytest.mark.parametrize("named", ["", "..", "input", "input.7.1a2b/../x", "../input.7.1a2b", "matrix.7.1a"])
-def test_a_plans_array_has_a_name_of_ours(named):
+def test_a_plan_with_an_invalid_input_name_is_rejected(named):
     with pytest.raises(Malformed):
         Plan.from_bytes(PLAN.model_copy(update={"input": named}).to_bytes())
 
@@ -95,7 +95,7 @@ def test_a_plans_numbers_and_names_are_bounded(change):
         {"file": "matrix.7.1a"},
     ],
 )  # fmt: skip
-def test_a_tasks_result_is_its_own(said):
+def test_a_task_result_must_belong_to_its_task(said):
     with pytest.raises(Malformed):
         records.checked_done("equalize", 2, Done(by="a", attempt=1, **said))
 
@@ -107,6 +107,6 @@ def test_a_tasks_result_is_its_own(said):
         {"file": f"{JOB_ID}.7.1a2b.png"}, {"file": f"{JOB_ID}.7.1a2b.tif/../../uploads/x"},
     ],
 )  # fmt: skip
-def test_a_jobs_result_is_its_own_output(change):
+def test_a_job_result_must_name_its_own_output(change):
     with pytest.raises(Malformed):
         records.checked_result(JOB_ID, RESULT.model_copy(update=change))

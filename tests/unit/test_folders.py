@@ -1,4 +1,4 @@
-"""What a killed run leaves on this machine, the next one removes; and nothing else."""
+"""These tests check that a run removes the temporary folders of killed runs, and no others."""
 
 import os
 import subprocess
@@ -16,7 +16,7 @@ def temporary(tmp_path, monkeypatch):
     return tmp_path
 
 
-def test_the_folder_of_a_run_that_is_no_more_is_removed(temporary):
+def test_the_folder_of_a_dead_run_is_removed(temporary):
     with subprocess.Popen([sys.executable, "-c", ""]) as run:
         run.wait()
     left = temporary / f"k8s-zk-demo-{run.pid}-abc"
@@ -32,7 +32,7 @@ def test_the_folder_of_a_run_that_is_no_more_is_removed(temporary):
     [f"k8s-zk-demo-{os.getpid()}-abc", "k8s-zk-demo-mine-abc", "other"],
     ids=["a live one's", "nobody's", "another program's"],
 )
-def test_nobody_elses_folder_is_touched(temporary, name):
+def test_other_folders_are_kept(temporary, name):
     (temporary / name).mkdir()
 
     sweep_folders()

@@ -1,4 +1,4 @@
-"""How others reach a machine that passes its ports on, and that the workers there know their names."""
+"""These tests check the directions and the accepted host names on machines that forward ports."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ NAMED_HUB = {**HUB, "JUPYTERHUB_PUBLIC_URL": "https://Hub.example.org:8443/user/
 
 @pytest.fixture
 def known(monkeypatch, tmp_path):
-    """The names of a worker that a laboratory with this environment has started."""
+    """Return a function that gives the host names of a lab worker started with an environment."""
     monkeypatch.setattr(settings, "_writable", lambda name, text: Path(text))
     monkeypatch.setattr(forwards, "_CHROMEBOOK", tmp_path / "milestone")
 
@@ -34,7 +34,7 @@ def known(monkeypatch, tmp_path):
         (NAMED_HUB, "https://Hub.example.org:8443/user/jane/proxy/8080/"),
     ],
 )
-def test_where_the_environment_names_a_forward_it_is_told_and_trusted(known, environ, url):
+def test_a_forwarded_url_from_the_environment_is_shown_and_trusted(known, environ, url):
     assert any(url in line for line in forwards.directions(8080, environ))
     scheme, _, host = url.lower().split("/")[:3]
     assert known(environ).knows(host)
@@ -45,16 +45,16 @@ def test_where_the_environment_names_a_forward_it_is_told_and_trusted(known, env
         assert not known(environ).knows(stranger)
 
 
-def test_a_hub_that_keeps_its_name_to_itself_is_not_guessed(known):
-    told = forwards.directions(8080, HUB)
+def test_a_hub_without_a_public_url_is_not_guessed(known):
+    directions = forwards.directions(8080, HUB)
 
-    assert "/user/jane/proxy/8080/" in told[0]
-    assert "ALLOWED_HOSTS" in told[1]
+    assert "/user/jane/proxy/8080/" in directions[0]
+    assert "ALLOWED_HOSTS" in directions[1]
     assert known(HUB).known == known({}).known
     assert known({**HUB, "ALLOWED_HOSTS": "hub.example.org"}).knows("hub.example.org")
 
 
-def test_a_chromebook_has_a_name_for_its_linux_and_nobody_else_has(known, tmp_path):
+def test_the_chromebook_host_name_is_known_only_on_a_chromebook(known, tmp_path):
     assert not known({}).knows("penguin.linux.test:8080")
     (tmp_path / "milestone").touch()
     assert known(CODESPACE).knows("penguin.linux.test:8080")
@@ -63,20 +63,20 @@ def test_a_chromebook_has_a_name_for_its_linux_and_nobody_else_has(known, tmp_pa
 WSL2 = "5.15.153.1-microsoft-standard-WSL2"
 
 
-def test_in_wsl2_a_class_is_shown_the_way_in_unless_the_network_is_mirrored(monkeypatch):
+def test_wsl2_gets_portproxy_directions_unless_the_network_is_mirrored(monkeypatch):
     monkeypatch.setattr(forwards, "own_addresses", lambda: ["172.20.3.4"])
-    told = "\n".join(forwards.within_windows(8081, WSL2, lambda: "nat"))
+    directions = "\n".join(forwards.within_windows(8081, WSL2, lambda: "nat"))
 
-    assert "portproxy" in told
-    assert "listenport=8081" in told
-    assert "connectaddress=172.20.3.4 connectport=8081" in told
+    assert "portproxy" in directions
+    assert "listenport=8081" in directions
+    assert "connectaddress=172.20.3.4 connectport=8081" in directions
     assert forwards.within_windows(8081, WSL2, lambda: "mirrored") == []
     wsl1 = "4.4.0-19041-Microsoft"  # on Windows' own network
     for elsewhere in ("6.1.0-13-amd64", wsl1):
         assert forwards.within_windows(8081, elsewhere, lambda: pytest.fail("asked")) == []
 
 
-def test_wsl2_itself_is_asked_for_its_network(monkeypatch, tmp_path):
+def test_the_wsl_network_mode_comes_from_wslinfo(monkeypatch, tmp_path):
     monkeypatch.setenv("PATH", str(tmp_path))
     assert forwards.wsl_network() == "nat"
     (tmp_path / "wslinfo").write_text('#!/bin/sh\n[ "$1" = --networking-mode ] && echo mirrored\n')

@@ -1,4 +1,4 @@
-"""What a demo and its guests say to each other, and what a demo makes of a pod that is gone."""
+"""These tests check the messages between a demo and its guests, and how a demo treats a lost pod."""
 
 import random
 import time
@@ -20,7 +20,7 @@ ENDINGS = [kind for kind in vars(errors).values() if isinstance(kind, type) and 
 
 
 @pytest.mark.parametrize("kind", ENDINGS)
-def test_every_ending_crosses_as_the_same_type_with_its_message(kind):
+def test_every_error_keeps_its_type_and_message_in_a_reply(kind):
     crossed = Reply.from_bytes(Reply.of_error(kind("what went wrong")).to_bytes())
     with pytest.raises(kind, match="what went wrong") as raised:
         crossed.checked("job-1")
@@ -30,7 +30,7 @@ def test_every_ending_crosses_as_the_same_type_with_its_message(kind):
 
 
 @pytest.mark.parametrize("name", ["SystemExit", "Sequence", "__builtins__", "nothing"])
-def test_an_ending_that_nobody_knows_is_in_doubt(name):
+def test_an_unknown_error_name_is_in_doubt(name):
     with pytest.raises(InDoubt):
         Reply(error=name, message="?").checked("job-1")
 
@@ -45,13 +45,13 @@ def test_an_ending_that_nobody_knows_is_in_doubt(name):
     ],
     ids=["a report", "a payload", "a part"],
 )  # fmt: skip
-def test_words_are_the_same_on_the_other_side(message):
+def test_messages_round_trip(message):
     assert type(message).from_bytes(message.to_bytes()) == message
 
 
-def test_a_report_is_as_10_1_has_it():
-    told = b'{"incarnation":"a","machine":"m","copy_mzxid":5,"leads":{"id":1,"number":4},"backs_up":3}'
-    assert Report.from_bytes(told).to_bytes() == told
+def test_a_report_keeps_the_format_of_release_10_1():
+    data = b'{"incarnation":"a","machine":"m","copy_mzxid":5,"leads":{"id":1,"number":4},"backs_up":3}'
+    assert Report.from_bytes(data).to_bytes() == data
 
 
 @pytest.mark.parametrize(
@@ -66,17 +66,17 @@ def test_a_report_is_as_10_1_has_it():
         b'{"life": "a", "do": "start", "part": {"kind": "root"}}',
     ],
 )
-def test_an_ask_that_does_not_fit_is_not_understood(data):
+def test_an_invalid_request_is_malformed(data):
     with pytest.raises(Malformed):
         Request.from_bytes(data)
 
 
-def test_workers_are_taken_in_the_order_of_their_numbers():
+def test_workers_sort_by_number():
     names = ["worker-10", "worker-2", "zk", "worker-1", "worker"]
     assert sorted(names, key=by_number) == ["worker", "worker-1", "worker-2", "worker-10", "zk"]
 
 
-def test_copies_of_pods_that_are_gone_at_the_end_need_not_converge_and_those_that_are_back_must():
+def test_only_copies_of_pods_present_at_the_end_must_converge():
     write = Operation("master", "write", "k", 2, 10, 11, "ok", (2, ""))
     reads = [Operation(name, "read", "k", value, at, at, "ok", (value, "")) for name, value, at in
              (("worker-1", 2, 20), ("worker-1", 2, 21), ("worker-2", 1, 5))]  # fmt: skip
@@ -100,7 +100,7 @@ def test_hosts_that_are_gone_count_as_down():
 
 
 class Stone:
-    """A body that does nothing."""
+    """A participant's body whose methods do nothing."""
 
     hosts, connected, session, roles = "", True, None, ()
 
@@ -112,7 +112,7 @@ def at_most(number, of):
     return Powers(TO_PARTICIPANTS, len(of), number, (0.001, 0.002), (0.001, 0.01))
 
 
-def test_the_nemesis_leaves_the_dead_alone_and_counts_them():
+def test_the_nemesis_skips_lost_participants_and_counts_them_as_down():
     recorder = Recorder()
     cast = [Participant(name, Stone(), recorder, print) for name in "abc"]
     cast[0].lost()
@@ -121,14 +121,14 @@ def test_the_nemesis_leaves_the_dead_alone_and_counts_them():
     with nemesis(cast, at_most(2, of=cast), None, random.Random(1), recorder, Moments(), turns):
         for _ in range(200):
             eventlet.sleep(0.001)
-            most = max(most, sum(one.state != "up" for one in cast))
+            most = max(most, sum(participant.state != "up" for participant in cast))
     assert most == 2
-    assert [one.state for one in cast] == ["gone", "up", "up"]
+    assert [participant.state for participant in cast] == ["gone", "up", "up"]
     assert {fault.value for fault in recorder.history().faults if fault.op != "gone"} == {"b", "c"}
 
 
-def test_a_participant_that_cannot_be_healed_does_not_hide_what_ended_the_load():
-    """Else a run whose ZooKeeper is lost would wait for it once more, and Ctrl-C would not be heard."""
+def test_a_failed_heal_does_not_hide_the_original_exception():
+    """Otherwise a run that has lost ZooKeeper would wait for it again, and Ctrl-C would be ignored."""
 
     class Broken(Stone):
         def heal(self):

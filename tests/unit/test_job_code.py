@@ -1,4 +1,4 @@
-"""A job's digest covers the modules that the job imports."""
+"""This test checks that a job's digest covers the modules that the job imports."""
 
 import pytest
 

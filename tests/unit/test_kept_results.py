@@ -1,4 +1,7 @@
-"""Results go by age and size, the oldest first, and none that is young unless the volume is full."""
+"""These tests check that results are removed by age and total size, oldest first.
+
+A recent result is removed only if the volume is full.
+"""
 
 import os
 import shutil
@@ -25,28 +28,28 @@ OUTPUTS = st.lists(
 
 
 @given(OUTPUTS, st.integers(0, 100))
-def test_what_goes_is_the_oldest_and_no_more_than_must(outputs, missing):
-    gone = surplus(outputs, sum(one.size for one in outputs), NOW_S, LIMITS, missing)
+def test_only_the_oldest_are_removed_and_no_more_than_necessary(outputs, missing):
+    gone = surplus(outputs, sum(output.size for output in outputs), NOW_S, LIMITS, missing)
 
     stays = outputs[len(gone) :]
     assert [*gone, *stays] == outputs
-    for index, one in enumerate(gone):
+    for index, output in enumerate(gone):
         before = outputs[index:]
         assert (
-            NOW_S - one.written_s > LIMITS.most_age_s
+            NOW_S - output.written_s > LIMITS.most_age_s
             or (
                 sum(other.size for other in before) > LIMITS.most_bytes
-                and NOW_S - one.written_s >= LEAST_KEPT_S
+                and NOW_S - output.written_s >= LEAST_KEPT_S
             )
             or sum(other.size for other in gone[:index]) < missing
         ), "it had no reason to go"
-    assert all(NOW_S - one.written_s <= LIMITS.most_age_s for one in stays), "old"
-    assert not stays or sum(one.size for one in gone) >= missing, "the volume is full"
-    if sum(one.size for one in stays) > LIMITS.most_bytes:
+    assert all(NOW_S - output.written_s <= LIMITS.most_age_s for output in stays), "old"
+    assert not stays or sum(output.size for output in gone) >= missing, "the volume is full"
+    if sum(output.size for output in stays) > LIMITS.most_bytes:
         assert NOW_S - stays[0].written_s < LEAST_KEPT_S, "too much, and not young"
 
 
-def test_only_what_goes_is_looked_at_and_the_first_that_stays():
+def test_the_scan_stops_at_the_first_result_that_stays():
     ages = iter([5_000, 4_000, 3_000, 2_000, 1_000])
     surplus((Output(NOW_S - age_s, "", 1) for age_s in ages), 5, NOW_S, LIMITS)
     assert list(ages) == [2_000, 1_000]
@@ -67,6 +70,7 @@ def results(shared, running=""):
 
 
 def written(shared, name, age_s, size=60):
+    """Write a result of this age and size, link it under its second name, and return its name."""
     path = shared.result(name)
     path.write_bytes(bytes(size))
     at = time.time() - age_s
@@ -76,6 +80,7 @@ def written(shared, name, age_s, size=60):
 
 
 def left(shared):
+    """Return the names of the remaining results, and check that their second names match."""
     names = {path.name for path in shared.results.iterdir()}
     assert names == {path.name for path in (shared.folder / "kept").iterdir()}, (
         "a second name keeps the space"
@@ -83,12 +88,12 @@ def left(shared):
     return names
 
 
-def test_a_volume_that_knows_no_second_names_harms_no_job(shared, monkeypatch):
+def test_a_volume_without_hard_links_causes_no_error(shared, monkeypatch):
     monkeypatch.setattr(os, "link", Mock(side_effect=PermissionError))
     shared.second_name("one.1.png")
 
 
-def test_a_new_result_makes_the_oldest_go_and_not_the_young(shared):
+def test_a_new_result_evicts_old_results_but_not_recent_ones(shared):
     ours = results(shared)
     written(shared, "one.1.png", 2_000)
     ours.look()
@@ -110,7 +115,7 @@ def test_the_output_of_a_running_job_stays(shared):
     assert not left(shared)
 
 
-def test_on_a_full_volume_the_oldest_go_however_young(shared, monkeypatch):
+def test_a_full_volume_evicts_the_oldest_results_even_if_recent(shared, monkeypatch):
     for number in range(3):
         written(shared, f"{number}.1.png", 30 - number, size=10)
     monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(total=2_000, free=85))

@@ -1,4 +1,4 @@
-"""The pod's role label: what is sent to the Kubernetes API, until it is so, and whose word is trusted."""
+"""These tests check how a pod sets its role label: the requests, the retries and the TLS verification."""
 
 import logging
 
@@ -18,6 +18,7 @@ def accounts(tmp_path_factory):
 
 
 def serving(accounts, kind):
+    """Start a fake Kubernetes API with this kind of certificate."""
     folder = accounts / kind.replace(" ", "-") / "account"
     folder.mkdir(parents=True, exist_ok=True)
     return Api("127.0.0.1", folder, kind)
@@ -34,7 +35,7 @@ def pod_of(api, account=None):
     return OwnPod("zk-app-1", Kubernetes("127.0.0.1", api.server_port, "class"), account or api.folder)
 
 
-def test_the_label_is_set_on_winning_removed_on_losing_and_then_left_alone(api):
+def test_the_label_follows_the_role_and_is_not_sent_again(api):
     label = RoleLabel(pod_of(api))
 
     label.set(leads=True)
@@ -58,9 +59,7 @@ def test_the_label_is_set_on_winning_removed_on_losing_and_then_left_alone(api):
     assert api.patches[-1][2]["metadata"]["labels"] == {"role": None}
 
 
-def test_a_right_that_is_missing_is_named_once_with_its_remedy_and_the_label_set_when_it_is_there(
-    api, monkeypatch, caplog
-):
+def test_a_missing_permission_is_logged_once_and_retried_until_granted(api, monkeypatch, caplog):
     monkeypatch.setattr("app.cluster.label._FIRST_PAUSE_S", 0.01)
     monkeypatch.setattr("app.cluster.label._LONGEST_PAUSE_S", 0.01)
     granted, api.allowed = api.allowed, set()
@@ -78,8 +77,8 @@ def test_a_right_that_is_missing_is_named_once_with_its_remedy_and_the_label_set
 
     assert api.with_role_master() == {"zk-app-1"}
     assert label.trouble is None
-    assert [bool(one) for one in noticed] == [True, False], "for the pod's card on the page"
-    warned = [one.message for one in caplog.records if one.levelno == logging.WARNING]
+    assert [bool(entry) for entry in noticed] == [True, False], "for the pod's card on the page"
+    warned = [entry.message for entry in caplog.records if entry.levelno == logging.WARNING]
     assert len(warned) == 1, warned
 
 
@@ -100,7 +99,7 @@ def test_a_new_role_ends_the_pause_after_a_refusal(api, monkeypatch):
     assert label.trouble is None, "and what it is now is known again"
 
 
-def test_outside_kubernetes_nobody_is_asked():
+def test_outside_kubernetes_no_request_is_sent():
     label = RoleLabel(None)
 
     label.set(leads=True)
@@ -120,7 +119,7 @@ def test_the_cas_that_real_clusters_have_are_trusted(kind, accounts):
     assert api.with_role_master() == {"zk-app-1"}
 
 
-def test_another_ca_is_refused_and_the_token_kept_from_it(api, tmp_path):
+def test_another_ca_is_refused_before_the_token_is_sent(api, tmp_path):
     other, _, _ = certificates.make(tmp_path / "other", "127.0.0.1")
     (tmp_path / "ca.crt").write_bytes(other.read_bytes())
     (tmp_path / "token").write_text("of-the-service-account")
@@ -143,7 +142,7 @@ def test_a_certificate_for_another_address_is_refused(accounts):
         api.close()
 
 
-def test_an_account_that_is_missing_and_an_api_that_is_away_are_named(api, tmp_path):
+def test_a_missing_token_and_an_unreachable_api_are_reported(api, tmp_path):
     with pytest.raises(OSError, match=r"token is missing: the pod needs a service account"):
         pod_of(api, tmp_path).set_label("role", "master")
     away = OwnPod("zk-app-1", Kubernetes("127.0.0.1", 1, "class"), api.folder)

@@ -1,4 +1,4 @@
-"""``requirements.lock`` has, by hash, what ``requirements.txt`` installs on our Pythons and machines."""
+"""These tests check that ``requirements.lock`` pins, by hash, all that ``requirements.txt`` installs."""
 
 import re
 from importlib.metadata import requires
@@ -10,7 +10,7 @@ from packaging.utils import canonicalize_name
 from tests.conftest import ROOT
 
 STALE = "requirements.lock is stale: make lock"
-# An image is Linux; these are the Pythons that are tested, and what laptops have inside.
+# Images run Linux. These are the tested Python versions and the processors of common laptops.
 PLACES = [
     {
         "python_version": python,
@@ -30,49 +30,51 @@ def is_for(place, one):
 
 
 def wanted(place):
-    """What people have written down; one package may have a version for each Python."""
+    """Return the entries of requirements.txt for this platform. A package may have one for each Python."""
     lines = (ROOT / "requirements.txt").read_text(encoding="utf-8").splitlines()
-    all_of_them = [Requirement(text) for line in lines if (text := line.partition("#")[0].strip())]
-    return [one for one in all_of_them if is_for(place, one)]
+    requirements = [Requirement(text) for line in lines if (text := line.partition("#")[0].strip())]
+    return [requirement for requirement in requirements if is_for(place, requirement)]
 
 
 def locked(place):
-    """The version of each package, by name."""
+    """Return the locked version of each package on this platform, by name."""
     text = (ROOT / "requirements.lock").read_text(encoding="utf-8").replace("\\\n", " ")
     found = {}
     for line in text.splitlines():
         if not line.startswith("#"):
             stated, *hashes = line.split("--hash=sha256:")
-            one = Requirement(stated.strip())
+            requirement = Requirement(stated.strip())
             assert all(re.fullmatch("[0-9a-f]{64}", digest.strip()) for digest in hashes), line
-            assert hashes, f"{one} has no hash. {STALE}"
-            if is_for(place, one):
-                (version,) = one.specifier
-                found[canonicalize_name(one.name)] = version.version
+            assert hashes, f"{requirement} has no hash. {STALE}"
+            if is_for(place, requirement):
+                (version,) = requirement.specifier
+                found[canonicalize_name(requirement.name)] = version.version
     return found
 
 
 @pytest.mark.parametrize(
     "place", PLACES, ids=lambda place: f"{place['python_version']} {place['platform_machine']}"
 )
-def test_whatever_is_installed_is_locked(place):
+def test_every_transitive_requirement_is_locked(place):
     lock = locked(place)
-    due, seen = wanted(place), set()
-    while due:
-        one = due.pop()
-        name = canonicalize_name(one.name)
+    pending, seen = wanted(place), set()
+    while pending:
+        requirement = pending.pop()
+        name = canonicalize_name(requirement.name)
         assert name in lock, f"{name} isn't in it for {place}. {STALE}"
-        assert one.specifier.contains(lock[name], prereleases=True), f"{one} is wanted. {STALE}"
-        if (name, *one.extras) not in seen:
-            seen.add((name, *one.extras))
+        assert requirement.specifier.contains(lock[name], prereleases=True), (
+            f"{requirement} is wanted. {STALE}"
+        )
+        if (name, *requirement.extras) not in seen:
+            seen.add((name, *requirement.extras))
             for text in requires(name) or []:
-                its = Requirement(text)
-                extras = one.extras or {""}
-                if its.marker is None or any(
-                    its.marker.evaluate({**place, "extra": extra}) for extra in extras
+                dependency = Requirement(text)
+                extras = requirement.extras or {""}
+                if dependency.marker is None or any(
+                    dependency.marker.evaluate({**place, "extra": extra}) for extra in extras
                 ):
-                    due.append(its)
+                    pending.append(dependency)
 
 
-def test_nothing_names_an_index():
+def test_the_lock_names_no_package_index():
     assert "://" not in (ROOT / "requirements.lock").read_text(encoding="utf-8")

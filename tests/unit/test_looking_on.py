@@ -1,4 +1,4 @@
-"""``make lab OPTIONS=--share``: a class sees the page, and changes nothing, whatever it sends."""
+"""These tests check that ``make lab OPTIONS=--share`` lets a class see the page but not change it."""
 
 import socket
 import threading
@@ -14,8 +14,8 @@ SMUGGLED = b"POST /faults HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}"
 
 @pytest.fixture
 def worker():
-    """Its port, and what has reached it; it answers each connection once."""
-    heard = []
+    """Run a fake worker that answers each connection once. Yield its port and the requests it received."""
+    requests = []
 
     def serve():
         while True:
@@ -24,19 +24,19 @@ def worker():
             except OSError:
                 return  # the test is over
             with connection:
-                heard.append(connection.recv(1 << 16))
+                requests.append(connection.recv(1 << 16))
                 connection.sendall(b"HTTP/1.1 200 OK\r\n\r\nthe page")
 
     with socket.create_server(("127.0.0.1", 0)) as listener:
         thread = threading.Thread(target=serve, daemon=True)
         thread.start()
-        yield listener.getsockname()[1], heard
+        yield listener.getsockname()[1], requests
         listener.shutdown(socket.SHUT_RDWR)
     thread.join(PATIENCE_S)
 
 
 def asked(worker, request):
-    """What whoever looks on is answered."""
+    """Send a request through the shared port and return the response."""
     with Forwarder(0) as forwarder:
         forwarder.point_to(worker[0])
         with socket.create_connection(("127.0.0.1", forwarder.share()), timeout=PATIENCE_S) as client:
@@ -45,7 +45,7 @@ def asked(worker, request):
 
 
 @pytest.mark.parametrize("method", ["POST", "DELETE", "CONNECT", "get"])
-def test_what_changes_anything_is_refused_and_reaches_nobody(worker, method):
+def test_methods_that_could_change_state_are_refused_and_not_forwarded(worker, method):
     answer = asked(worker, f"{method} /config HTTP/1.1\r\nContent-Length: 2\r\n\r\n{{}}".encode())
 
     assert answer.startswith(b"HTTP/1.1 403 ")
@@ -61,13 +61,13 @@ def test_what_changes_anything_is_refused_and_reaches_nobody(worker, method):
         b"GET /jobs HTTP/1.1\r\nHost: a\r\nX: \rPOST /faults HTTP/1.1\r\n\r\n",
     ],
 )
-def test_a_look_passes_and_nothing_that_hides_behind_it(worker, head):
+def test_a_get_is_forwarded_without_a_smuggled_request(worker, head):
     assert asked(worker, head + SMUGGLED).endswith(b"the page")
 
     assert worker[1] == [b"GET /jobs HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"]
 
 
-def test_a_vote_passes_and_nothing_that_looks_like_one(worker):
+def test_a_vote_is_forwarded_and_similar_requests_are_refused(worker):
     vote = b"POST /vote?ballot=0.1&voter=aa&answer=1 HTTP/1.1\r\n"
 
     assert asked(worker, vote + b"Host: a\r\nContent-Length: 2\r\n\r\n{}").endswith(b"the page")
@@ -77,19 +77,19 @@ def test_a_vote_passes_and_nothing_that_looks_like_one(worker):
     assert worker[1] == [vote + b"Host: a\r\nConnection: close\r\n\r\n"]
 
 
-def test_the_address_is_one_that_others_can_reach():
+def test_the_shared_urls_are_not_loopback_addresses():
     urls = class_urls(8081, {})
 
     assert urls != []
     assert not [url for url in urls if not url.endswith(":8081") or "127.0.0.1" in url]
 
 
-def test_the_page_knows_that_it_can_only_be_looked_at(worker):
+def test_the_page_is_redirected_to_its_read_only_view(worker):
     for path in ("/", "/user/jane/proxy/absolute/8081/"):
         answer = asked(worker, f"GET {path} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
         assert b"Location: ./?look\r\n" in answer
 
 
-def test_a_phone_is_led_to_the_question(worker):
+def test_a_phone_is_redirected_to_the_vote(worker):
     phone = b"GET / HTTP/1.1\r\nHost: a\r\nUser-Agent: Mozilla/5.0 (Android) Mobile Safari\r\n\r\n"
     assert b"Location: ./vote\r\n" in asked(worker, phone)

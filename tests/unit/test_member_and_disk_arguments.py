@@ -1,4 +1,4 @@
-"""Disk and Member accept the arguments of releases 11.0 and 12.0."""
+"""These tests check that Disk and Member accept the arguments of releases 11.0 and 12.0."""
 
 import os
 from unittest.mock import Mock

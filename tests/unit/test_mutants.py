@@ -1,4 +1,4 @@
-"""The catalogue of mutants: every patch applies to the tree as it is, and leaves code that could run."""
+"""These tests check that every mutant's patch applies to the current tree and leaves runnable code."""
 
 import importlib.util
 import re
@@ -12,7 +12,7 @@ from proof.simulation import THEIRS, WORLDS
 from tests.commands import python
 
 LEAST = {"quorum": 10, "pair": 12, "eventual": 6, "worker": 12}
-MOST_LINES = 12  # taken out and put in: one guard, not a new protocol
+MOST_LINES = 12  # removed plus added: one guard, not a new protocol
 
 
 @pytest.fixture(scope="module")
@@ -21,23 +21,24 @@ def as_it_is(tmp_path_factory):
 
 
 def signed(patch):
+    """Return the lines that the patch adds or removes."""
     lines = patch.read_text(encoding="utf-8").splitlines()
     return [line for line in lines if line[:1] in ("-", "+") and line[:4] not in ("--- ", "+++ ")]
 
 
-def test_each_world_has_its_mutants_and_the_exercises_are_among_them():
+def test_each_world_has_enough_mutants_and_all_exercises_are_mutants():
     mutants = catalogue()
-    found = Counter(one.world for one in mutants)
+    found = Counter(mutant.world for mutant in mutants)
     assert set(found) <= {*WORLDS, *THEIRS}
     assert all(found[world] >= least for world, least in LEAST.items())
     exercises = set((TOP / "docs" / "exercises").rglob("*.patch"))
-    assert {one.patch for one in mutants if "exercises" in one.patch.parts} == exercises
+    assert {mutant.patch for mutant in mutants if "exercises" in mutant.patch.parts} == exercises
     assert len(EXERCISES) == len(exercises)
-    assert len({(one.world, one.name) for one in mutants}) == len(mutants)
+    assert len({(mutant.world, mutant.name) for mutant in mutants}) == len(mutants)
 
 
-@pytest.mark.parametrize("mutant", catalogue(), ids=lambda one: f"{one.world}/{one.name}")
-def test_a_mutant_makes_one_sentence_untrue_by_a_few_lines_and_can_be_imported(mutant, as_it_is, tmp_path):
+@pytest.mark.parametrize("mutant", catalogue(), ids=lambda mutant: f"{mutant.world}/{mutant.name}")
+def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, as_it_is, tmp_path):
     assert re.fullmatch(r"[A-Z]((?!\. ).)*\.", mutant.sentence)
     assert len(signed(mutant.patch)) <= MOST_LINES
     changed = patched(mutant, as_it_is, tmp_path)
@@ -47,8 +48,8 @@ def test_a_mutant_makes_one_sentence_untrue_by_a_few_lines_and_can_be_imported(m
         imported(tmp_path / name)
 
 
-def test_no_mutant_names_what_is_not_there(as_it_is, tmp_path):
-    """A NameError would be a crash, which convicts nothing."""
+def test_no_mutant_uses_an_undefined_name(as_it_is, tmp_path):
+    """A NameError would be a crash, which does not show that the checker detects the mutant."""
     pytest.importorskip("ruff", reason="ruff, of requirements-dev.txt, knows the names")
     for mutant in catalogue():
         patched(mutant, as_it_is, tmp_path / mutant.world / mutant.name)
@@ -58,7 +59,7 @@ def test_no_mutant_names_what_is_not_there(as_it_is, tmp_path):
 
 
 def patched(mutant, tree, to):
-    """Apply it to copies of the files that it names alone: returns their names."""
+    """Apply the mutant to copies of only the files that it names, and return their names."""
     lines = mutant.patch.read_text(encoding="utf-8").splitlines()
     for name in [line.removeprefix("--- a/") for line in lines if line.startswith("--- a/")]:
         (to / name).parent.mkdir(parents=True, exist_ok=True)
@@ -67,7 +68,7 @@ def patched(mutant, tree, to):
 
 
 def imported(path):
-    """Executed as a module of another name, beside the real one."""
+    """Execute the file as a module under another name, so that the real module stays in place."""
     spec = importlib.util.spec_from_file_location("mutated", path)
     module = importlib.util.module_from_spec(spec)
     sys.modules["mutated"] = module  # dataclasses look their module up

@@ -1,4 +1,4 @@
-"""A demo's command line: bad usage is one line and status 2; the five that one needs come first."""
+"""These tests check a demo's command line: usage errors, the order of the help, and the defaults."""
 
 import re
 
@@ -6,7 +6,7 @@ import pytest
 
 from app.demo.options import parse
 
-# Each with what its one line has to say.
+# Invalid arguments, each with the texts that its error line must contain.
 REFUSED = [
     (["--frobnicate"], ["--frobnicate"]),
     (["--proto", "full"], ["--proto"]),  # no abbreviations
@@ -47,16 +47,16 @@ ADVANCED = ("history", "operations", "clients", "faults", "ack-timeout-s", "sess
 
 
 def parsed(*argv, quorum=True):
-    """As the hard demo does, which alone has ``--watch``, or as the easy one, which alone has ``--live``."""
+    """Parse as the hard demo, which alone has ``--watch``, or as the easy one, which alone has ``--live``."""
     return parse(list(argv), program="demo.py", claim="A claim.", quorum=quorum, live="--live" in argv)
 
 
 @pytest.mark.parametrize(("argv", "said"), REFUSED, ids=lambda part: " ".join(part))
-def test_bad_usage_is_one_line_that_names_it_and_status_2(argv, said, capsys):
-    with pytest.raises(SystemExit) as ended:
+def test_bad_usage_prints_one_line_and_exits_with_status_2(argv, said, capsys):
+    with pytest.raises(SystemExit) as raised:
         parsed(*argv)
     printed = capsys.readouterr()
-    assert ended.value.code == 2
+    assert raised.value.code == 2
     assert printed.out == ""
     assert printed.err.count("\n") == 1
     assert printed.err.startswith("demo.py: ")
@@ -64,17 +64,17 @@ def test_bad_usage_is_one_line_that_names_it_and_status_2(argv, said, capsys):
     assert [words for words in said if words not in printed.err] == []
 
 
-def test_only_the_demo_of_quorums_knows_their_options(capsys):
-    with pytest.raises(SystemExit) as ended:
+def test_only_the_quorum_demo_accepts_quorum_options(capsys):
+    with pytest.raises(SystemExit) as raised:
         parsed("--w", "3", quorum=False)
-    assert ended.value.code == 2
+    assert raised.value.code == 2
     assert capsys.readouterr().err.count("\n") == 1
 
 
-def test_help_lists_the_five_first(capsys):
-    with pytest.raises(SystemExit) as ended:
+def test_help_lists_the_five_basic_options_first(capsys):
+    with pytest.raises(SystemExit) as raised:
         parsed("--help")
-    assert ended.value.code == 0
+    assert raised.value.code == 0
     first, advanced = capsys.readouterr().out.split("Advanced:")
     listed = re.findall(r"^  (?:-h, )?(--[a-z-]+)", first, re.MULTILINE)
     assert [name for name in listed if name != "--help"] == [
@@ -83,7 +83,7 @@ def test_help_lists_the_five_first(capsys):
     assert [option for option in ADVANCED if f"--{option}" not in advanced] == []
 
 
-def test_nothing_said_means_both_protocols_and_a_seed_to_repeat_the_run_with():
+def test_the_defaults_are_both_protocols_and_a_short_seed():
     options = parsed()
     assert options.shows == ("notes", "full")
     assert 0 <= options.seed < 10_000

@@ -1,4 +1,4 @@
-"""What a worker tells its pages, and what that costs it while many jobs run."""
+"""These tests check what a worker reports to its pages, and the cost of that while many jobs run."""
 
 from types import SimpleNamespace
 
@@ -16,11 +16,14 @@ MANIFEST = Manifest(job="equalize", name="a", size=1, sha256="0" * 64)
 
 
 def running(number):
-    return [Progress(str(one), MANIFEST, "running", "count", total=9, finished={}) for one in range(number)]
+    """Return the progress of this many running jobs."""
+    return [
+        Progress(str(index), MANIFEST, "running", "count", total=9, finished={}) for index in range(number)
+    ]
 
 
 def test_each_running_job_keeps_its_tasks_however_many_there_are():
-    """One that is begun anew at each progress looks as if it stood still, and its locks are asked for."""
+    """A job whose grid restarts at each update looks stalled, which causes its locks to be queried."""
     grid = TaskGrid(Stream(), None)
     for progress in running(10):
         progress.finished["count"] = [(0, "worker-1")]
@@ -40,7 +43,7 @@ def test_the_input_of_a_running_job_is_opened_once(tmp_path):
     assert len(opened) == len(jobs)
 
 
-def test_an_input_that_others_have_displaced_is_shown_when_a_page_asks_for_it(tmp_path):
+def test_an_evicted_input_is_shown_when_a_page_asks_for_it(tmp_path):
     shared, jobs = Volume(tmp_path), running(5)
     drawn = SimpleNamespace(call=lambda call, file, patience_s: file.read())
     previews = Previews(shared, drawn)
@@ -52,7 +55,7 @@ def test_an_input_that_others_have_displaced_is_shown_when_a_page_asks_for_it(tm
     previews.release()
 
 
-def test_what_no_page_can_be_told_costs_no_job(caplog):
+def test_a_listeners_error_is_logged_and_does_not_fail_the_job(caplog):
     def heard(*_):
         raise AttributeError("another shape")
 

@@ -1,4 +1,4 @@
-"""What is advised can be typed where it is read."""
+"""These tests check that a suggested command works in the environment where it is printed."""
 
 import ast
 import re
@@ -9,11 +9,11 @@ import pytest
 from app import place
 from tests.commands import ROOT
 
-# What works in a clone alone.
+# Commands that work only in a clone.
 OF_A_CLONE = re.compile(r"\bmake [a-z-]+( [A-Z]+=|`|\"|$)|python3? -m |\.py --|\.venv/| -r req", re.M)
-# They ask where they stand; or speak to an older Python, or of a pod.
+# These files check their environment, or their message is for an older Python or about a pod.
 ASKING = {"app/place.py", "app/__init__.py", "app/demo/story.py"}
-# What they write or measure is a clone's.
+# What these files write or measure belongs to a clone.
 OF_CLONES = {
     "homework/instructor/github.py",
     "homework/instructor/gradescope.py",
@@ -31,7 +31,9 @@ OF_CLONES = {
     ],
     ids=["clone", "Windows", "installed"],
 )
-def test_advice_fits_the_place(clone, system, typed, with_an_option, tmp_path, monkeypatch):
+def test_suggested_commands_match_the_installation(
+    clone, system, typed, with_an_option, tmp_path, monkeypatch
+):
     monkeypatch.setattr(place, "_TOP", tmp_path)
     monkeypatch.setattr(place, "os", SimpleNamespace(name=system, environ={}))
     if clone:
@@ -57,14 +59,14 @@ def test_the_installed_command_is_named_as_it_was_typed(tmp_path, monkeypatch):
     assert place.command("demo") == "k8s-zk-template demo"
 
 
-def test_in_a_pod_it_is_kubectl(monkeypatch):
+def test_in_a_pod_the_suggested_commands_use_kubectl(monkeypatch):
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.0.0.1")
     assert place.zookeeper_remedy().startswith("`kubectl get pods -l app=zookeeper`")
     assert place.workers_remedy().startswith("`kubectl get pods -l app=zk-app`")
 
 
 def texts(path):
-    """What a module may print: its strings, and none of its docstrings."""
+    """Return the strings that a module may print, which excludes its docstrings."""
     nodes = list(ast.walk(ast.parse(path.read_text(encoding="utf-8"))))
     docs = {id(node.value) for node in nodes if isinstance(node, ast.Expr)}
     return [
@@ -74,8 +76,8 @@ def texts(path):
     ]
 
 
-def test_no_module_advises_by_itself_what_works_in_a_clone_alone():
-    """`place.command` knows; "python -m module" alone is what --help calls a command of its own."""
+def test_no_module_hard_codes_a_command_that_needs_a_clone():
+    """Modules use `place.command`. A bare "python -m module" is allowed as a program's name in --help."""
     found = {
         (str(path.relative_to(ROOT)), text)
         for top in ("app", "lab", "proof", "homework")

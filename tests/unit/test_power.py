@@ -1,4 +1,4 @@
-"""What `make power` makes of a simulation that has ended, and what it says of all of them."""
+"""These tests check how `make power` classifies each finished simulation and summarizes all of them."""
 
 import json
 from dataclasses import replace
@@ -31,24 +31,24 @@ TOLD = {
         (1, "no JSON", "crashed"),
     ],
 )
-def test_only_a_judge_convicts(status, told, ending):
+def test_only_a_checkers_violation_counts_as_detecting_a_mutant(status, told, ending):
     trial = judged(MUTANT, status, f"progress\n{told}", "NameError: x", 2.5)
     assert trial.ending == ending
     assert (trial == CONVICTED) == trial.as_it_should_be == (ending == "convicted")
 
 
-SPOILT = [[HELD, replace(CONVICTED, ending=one)] for one in ("survived", "undecided", "timeout", "crashed")]
+SPOILT = [[HELD, replace(CONVICTED, ending=end)] for end in ("survived", "undecided", "timeout", "crashed")]
 
 
 @pytest.mark.parametrize("tried", [*SPOILT, [replace(HELD, ending="convicted"), CONVICTED]])
-def test_it_is_held_when_judges_convict_the_mutants_and_nothing_else(tried):
+def test_the_verdict_holds_only_if_all_mutants_and_no_control_are_caught(tried):
     assert trials.verdict([HELD, CONVICTED]).outcome == "held"
-    found = trials.verdict(tried)
-    assert found.outcome == "violated"
-    assert any(f"quorum/{one.mutant.name} {one.ending}" in found.sentence for one in tried)
+    verdict = trials.verdict(tried)
+    assert verdict.outcome == "violated"
+    assert any(f"quorum/{trial.mutant.name} {trial.ending}" in verdict.sentence for trial in tried)
 
 
-def test_the_page_gets_the_tables_in_their_places_and_nothing_else_changes():
+def test_only_the_matching_tables_of_the_page_are_replaced():
     other = "<!-- table: pair -->\nkept\n<!-- end of table -->\n"
     page = f"before\n<!-- table: quorum -->\nold\n<!-- end of table -->\n{other}after\n"
     once = trials.into(page, [HELD, CONVICTED], 60)
@@ -61,15 +61,15 @@ def test_the_page_gets_the_tables_in_their_places_and_nothing_else_changes():
     assert trials.into(once, [HELD, CONVICTED], 60) == once
 
 
-def test_mutants_are_chosen_by_name_or_by_world_each_world_with_its_control():
-    names = [(one.world, one.name) for one in trials.chosen(["clients_id", "eventual"])]
+def test_mutants_are_chosen_by_name_or_world_with_their_controls():
+    names = [(mutant.world, mutant.name) for mutant in trials.chosen(["clients_id", "eventual"])]
     assert names[-2:] == [("quorum", CONTROL), ("quorum", "clients_id")]
     assert names[0] == ("eventual", CONTROL)
     assert {world for world, _ in names} == {"quorum", "eventual"}
-    assert len(trials.chosen(None)) == len(catalogue()) + len({one.world for one in catalogue()})
+    assert len(trials.chosen(None)) == len(catalogue()) + len({mutant.world for mutant in catalogue()})
 
 
-def test_a_mutant_that_is_not_there_is_refused():
+def test_an_unknown_mutant_is_refused():
     with pytest.raises(BadSettingError, match="there is no mutant 'no_such'"):
         trials.chosen(["no_such", "clients_id"])
 
@@ -78,7 +78,7 @@ def test_the_control_changes_nothing(tmp_path):
     assert apply(trials.chosen(["quorum"])[0].patch, tmp_path) == []
 
 
-def test_more_seeds_are_worth_more():
+def test_more_seeds_are_reported_to_detect_more_mutants():
     quorums = sum(mutant.world == "quorum" for mutant in catalogue())
     assert trials.worth({"quorum": 1}).endswith(f"quorum 0 of {quorums}")
     assert trials.worth({"quorum": 1000}).endswith(f"quorum {quorums} of {quorums}")

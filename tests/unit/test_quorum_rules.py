@@ -1,4 +1,4 @@
-"""The quorum's decisions, which need no server: rules, bytes, and the register over replicas on a script."""
+"""These tests check the quorum's rules, its encoding and the register, on scripted replicas."""
 
 import random
 import re
@@ -41,7 +41,7 @@ def test_two_writes_never_share_a_version_whatever_each_has_seen(one, other, ids
 
 
 @given(versions, st.lists(versions))
-def test_a_replica_never_goes_backwards_and_the_order_of_offers_does_not_matter(start, offers):
+def test_a_replica_keeps_the_newest_version_in_any_order_of_offers(start, offers):
     def after(offered):
         held = start
         for version in offered:
@@ -63,8 +63,8 @@ def test_a_value_is_written_back_unless_w_replicas_are_known_to_hold_it(answers,
 
 
 @given(st.data(), strong_quorums())
-def test_any_read_quorum_meets_the_last_completed_write_however_stale_the_others_are(data, quorum):
-    """Writes reach any replicas at all; one that reached W is completed, and nobody can miss it since."""
+def test_every_read_quorum_sees_the_last_completed_write(data, quorum):
+    """A write may reach any set of replicas. Once it has reached W of them, no read can miss it."""
     replicas = dict.fromkeys(range(1, quorum.n + 1), UNWRITTEN)
     completed = UNWRITTEN.version
 
@@ -85,13 +85,13 @@ def test_any_read_quorum_meets_the_last_completed_write_however_stale_the_others
 
 @pytest.mark.parametrize(("n", "w", "r"), [(5, 0, 5), (5, 5, 0), (5, 3, 6), (5, 6, 3), (0, 1, 1), (5, -1, 3)])
 @pytest.mark.parametrize("weak", [False, True])
-def test_a_quorum_that_no_replicas_can_form_is_refused_even_a_weak_one(n, w, r, weak):
+def test_an_impossible_quorum_is_refused_even_if_weak(n, w, r, weak):
     with pytest.raises(BadSettingError, match="impossible"):
         Quorum(n, w, r, weak)
 
 
 @given(st.integers(1, 7), st.data())
-def test_only_quorums_that_meet_are_admitted_unless_one_says_weak(n, data):
+def test_quorums_must_intersect_unless_marked_weak(n, data):
     w, r = (data.draw(st.integers(1, n)) for _ in "wr")
     assert Quorum(n, w, r, weak=True).weak
     if r + w > n:
@@ -101,7 +101,7 @@ def test_only_quorums_that_meet_are_admitted_unless_one_says_weak(n, data):
             Quorum(n, w, r)
 
 
-def test_a_register_wants_as_many_replicas_as_its_quorum_counts():
+def test_a_register_needs_exactly_n_replicas():
     with pytest.raises(BadSettingError, match="n=5"):
         Register(Replicas("x", [None] * 4), Quorum())
 
@@ -110,7 +110,7 @@ def test_a_register_wants_as_many_replicas_as_its_quorum_counts():
 
 
 @given(st.builds(Versioned, st.builds(Version, st.integers(0, MOST), st.text()), st.binary()))
-def test_what_is_encoded_is_decoded_whatever_its_bytes(held):
+def test_any_value_round_trips(held):
     assert decode(encode(held)) == held
 
 
@@ -122,7 +122,7 @@ def test_what_is_encoded_is_decoded_whatever_its_bytes(held):
         b'{"counter": 1}\nv1', b'{"counter": 1, "writer": "a", "more": 1}\nv1',
     ],
 )  # fmt: skip
-def test_garbage_is_not_understood(data):
+def test_garbage_is_malformed(data):
     with pytest.raises(Malformed):
         decode(data)
 
@@ -131,10 +131,10 @@ def test_garbage_is_not_understood(data):
 
 
 class Scripted(Replicas):
-    """Replicas without a server.
+    """Replicas that follow a script and need no server.
 
-    ``stores`` answer to the first store of each, to the second, and so on; then, and for reads, a replica
-    answers as it is.
+    ``stores`` holds the functions that answer each replica's first store, its second, and so on. Later
+    stores, and all reads, behave normally.
     """
 
     def __init__(self, held, stores=(), dead=()):
@@ -175,6 +175,7 @@ V2 = Versioned(Version(2, "b"), b"v2")
 
 
 def five(held=V1):
+    """Return the state of five replicas that all hold this value."""
     return dict.fromkeys(range(1, 6), held)
 
 
@@ -182,7 +183,7 @@ def register_over(script, quorum=None, timeout_s=0.5):
     return Register(script, quorum or Quorum(), timeout_s=timeout_s, choose=InThisOrder())
 
 
-def test_a_write_is_in_doubt_if_one_store_of_all_went_unanswered():
+def test_a_write_is_in_doubt_if_any_store_is_unanswered():
     script = Scripted(five())
 
     def four_is_silent(index):
@@ -195,8 +196,8 @@ def test_a_write_is_in_doubt_if_one_store_of_all_went_unanswered():
     assert doubt.value.holders == ()
 
 
-def test_a_store_that_went_unanswered_keeps_the_write_in_doubt_whatever_the_next_one_is_told():
-    """The first may still be on its way: that the second was turned away says nothing of it."""
+def test_a_rejected_retry_leaves_an_unanswered_write_in_doubt():
+    """The first store may still be in flight, so the rejection of the second says nothing about it."""
     script = Scripted(five(), [lambda index: NoReply()])
 
     def turned_away(index):
@@ -209,7 +210,7 @@ def test_a_store_that_went_unanswered_keeps_the_write_in_doubt_whatever_the_next
     assert len(script.sent) == 10
 
 
-def test_a_roll_forward_that_reaches_nobody_leaves_the_write_in_doubt_and_never_refuses_it():
+def test_a_roll_forward_that_reaches_no_replica_is_in_doubt():
     script = Scripted(five(), dead={1, 2, 3, 4, 5})
     with pytest.raises(InDoubt) as doubt:
         register_over(script).roll_forward(V2)
@@ -223,7 +224,7 @@ def test_an_unanswered_store_is_sent_again_with_the_same_version_and_value():
     assert len(script.sent) > 5
 
 
-def test_a_store_that_lost_a_race_looks_again_and_leaves_the_newer_value_alone():
+def test_a_store_that_lost_a_race_keeps_the_newer_value():
     script = Scripted(five())
     theirs = Versioned(Version(9, "z"), b"theirs")
 
@@ -236,20 +237,20 @@ def test_a_store_that_lost_a_race_looks_again_and_leaves_the_newer_value_alone()
     assert len(script.sent) == 5
 
 
-def test_a_write_of_one_replica_still_looks_at_enough_to_be_above_every_completed_write():
+def test_a_write_with_w_1_gets_a_version_above_every_completed_write():
     """W = 1, R = 5: the last write may be at any one replica."""
     script = Scripted({**five(UNWRITTEN), 5: V2})
     assert register_over(script, Quorum(5, 1, 5)).write(b"v3") > V2.version
 
 
-def test_a_write_is_refused_at_the_start_where_w_replicas_are_not_alive_even_if_r_are():
+def test_a_write_is_refused_unsent_if_fewer_than_w_replicas_are_alive():
     script = Scripted(five(), dead={5})
     with pytest.raises(TooFewReplicas):
         register_over(script, Quorum(5, 5, 1)).write(b"v2")
     assert script.sent == []
 
 
-def test_a_write_back_counts_those_that_already_hold_the_value_and_only_those():
+def test_a_write_back_counts_only_replicas_that_hold_the_value():
     script = Scripted({**five(), 1: V2}, dead={4, 5})
     assert register_over(script).read() == V2
     assert [script.held[index] for index in (1, 2, 3)] == [V2, V2, V2]
@@ -260,7 +261,7 @@ def test_a_needless_write_back_succeeds_when_only_w_replicas_are_up(monkeypatch)
     assert register_over(Scripted(five(), dead={4, 5})).read() == V1
 
 
-def test_a_read_that_can_not_write_back_what_it_saw_does_not_return_it():
+def test_a_read_whose_write_back_fails_is_in_doubt():
     script = Scripted({**five(), 1: V2}, [lambda index: Offline("no live host")])
     with pytest.raises(InDoubt) as doubt:
         register_over(script).read()
@@ -278,7 +279,7 @@ def test_a_replica_with_garbage_does_not_vote():
         Register(replicas, Quorum(5, 1, 5)).read()
 
 
-def test_a_replica_that_owes_an_answer_is_asked_last():
+def test_a_replica_with_a_pending_request_is_asked_last():
     asked = []
 
     class OneIsStuck(Scripted):
@@ -296,14 +297,14 @@ def test_a_replica_that_owes_an_answer_is_asked_last():
     assert asked[:3] == [2, 3, 4]
 
 
-def test_as_many_callers_as_there_are_may_ask_at_once():
+def test_many_callers_can_read_concurrently():
     script = Scripted(five())
     register = register_over(script, timeout_s=30)
     threads = [eventlet.spawn(register.read) for _ in range(200)]
     assert [thread.wait() for thread in threads] == [V1] * 200
 
 
-def test_a_value_over_the_limit_of_a_znode_is_refused_before_anybody_is_asked():
+def test_an_oversized_value_is_refused_before_any_request():
     script = Scripted(five(), dead=range(1, 6))
     with pytest.raises(Refused, match="limit"):
         register_over(script).write(b"x" * (zk.MAX_ZNODE_BYTES + 1))
@@ -315,7 +316,7 @@ DRAWN = Path(__file__).with_name("quorum_reads.txt").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("case", DRAWN, ids=lambda case: case.partition(".")[0])
-def test_a_read_does_as_it_is_drawn(case):
+def test_reads_match_the_diagrams_in_quorum_reads_txt(case):
     _, drawn, answer = case.strip().splitlines()
     replicas = re.findall(r"(\[?)(\w+) (\d)(\w?)", drawn)
     held = {
@@ -323,12 +324,12 @@ def test_a_read_does_as_it_is_drawn(case):
         for index, (_, value, number, letter) in enumerate(replicas, 1)
     }
     w, r = map(int, re.findall(r"=(\d)", answer))
-    script = Scripted(held, dead=[index for index, one in enumerate(replicas, 1) if not one[0]])
+    script = Scripted(held, dead=[index for index, replica in enumerate(replicas, 1) if not replica[0]])
     try:
         value = register_over(script, Quorum(len(held), w, r, weak=True)).read().value.decode()
-        does = f"brings {value} to {w} replicas, then returns it" if script.sent else f"returns {value}"
+        outcome = f"brings {value} to {w} replicas, then returns it" if script.sent else f"returns {value}"
     except TooFewReplicas:
-        does = "fails, for too few answer"
+        outcome = "fails, for too few answer"
     except InDoubt as doubt:
-        does = f"fails, for {doubt.ask_again.value.decode()} may be lost yet"
-    assert answer.strip() == f"W={w} R={r}: the read {does}"
+        outcome = f"fails, for {doubt.ask_again.value.decode()} may be lost yet"
+    assert answer.strip() == f"W={w} R={r}: the read {outcome}"

@@ -1,4 +1,4 @@
-"""Uploads as the clients of this world write them: the file's name, the fields, the media type."""
+"""These tests check how uploads from real clients are parsed: file name, fields and media type."""
 
 import pytest
 from flask import Flask
@@ -13,7 +13,7 @@ FILE = b'form-data; name="image"; filename="a.png"'
 
 @pytest.fixture
 def received(tmp_path):
-    """What comes of a form with these parts: heads and contents."""
+    """Yield a function that receives a form made of (header, content) parts and returns the upload."""
     disk = UploadDisk(tmp_path / "own", Volume(tmp_path / "shared"))
     spools = []
 
@@ -50,7 +50,7 @@ def received(tmp_path):
         (b'filename=""', "unnamed"),
     ],
 )
-def test_a_name_is_read_however_its_client_writes_it(received, head, name):
+def test_a_file_name_is_decoded_in_every_client_encoding(received, head, name):
     assert received((b'form-data; name="image"; ' + head, b"data")).name == name
 
 
@@ -74,11 +74,11 @@ def test_control_characters_are_removed_from_a_file_name(received):
 
 
 @pytest.mark.parametrize("kind", ["Multipart/Form-Data; Boundary=x", 'multipart/FORM-DATA;boundary="x"'])
-def test_a_media_type_is_known_in_any_case(received, kind):
+def test_the_media_type_is_case_insensitive(received, kind):
     assert received((FILE, b"data"), kind=kind).spool.size == 4
 
 
-def test_a_field_may_come_twice_if_it_says_the_same(received):
+def test_a_field_may_repeat_only_with_the_same_value(received):
     job = b'form-data; name="job"'
     assert received((job, b" wordcount\n"), (FILE, b"data"), (job, b"wordcount")).fields == {
         "job": "wordcount"
@@ -87,7 +87,7 @@ def test_a_field_may_come_twice_if_it_says_the_same(received):
         received((job, b"wordcount"), (FILE, b"data"), (job, b"equalize"))
 
 
-def test_a_request_without_a_length_is_told_so(received):
+def test_a_request_without_a_length_gets_411(received):
     with pytest.raises(BadRequest, match="how long it is") as endless:
         received((FILE, b"data"), CONTENT_LENGTH="")
     assert endless.value.status == 411

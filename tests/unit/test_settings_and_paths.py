@@ -1,4 +1,4 @@
-"""The environment is read once and refused with one line; a path has no component that leads elsewhere."""
+"""These tests check the validation of settings from the environment and of znode path components."""
 
 from contextlib import suppress
 
@@ -20,14 +20,14 @@ BAD_HOSTS = (
 BAD_NAMES = ("", ".", "..", "../x", "a/b", "a\n", "a b", "-x", ".hidden", "ä", "\0", "a" * 101, "$(reboot)")
 
 
-def test_without_hosts_it_is_the_pods_zookeeper():
+def test_zk_hosts_defaults_to_the_clusters_zookeeper():
     assert Settings.from_environment({}) == Settings(DEFAULT_ZK_HOSTS, "local")
     assert Settings.from_environment({"ZK_HOSTS": "  "}).zk_hosts == DEFAULT_ZK_HOSTS
     given = {"ZK_HOSTS": " one:1, two.example:65535 ", "POD_NAME": "worker-7f9-x2"}
     assert Settings.from_environment(given) == Settings("one:1,two.example:65535", "worker-7f9-x2")
 
 
-def test_an_ipv6_address_stands_in_brackets(tmp_path):
+def test_an_ipv6_address_is_written_in_brackets(tmp_path):
     assert Settings.from_environment({"ZK_HOSTS": "[::1]:2181,zk:1"}).zk_hosts == "[::1]:2181,zk:1"
     assert settings.split("[fd00::2]:2181") == ("fd00::2", 2181)
     folders = {"SHARED_DIR": str(tmp_path), "BACKUP_DIR": str(tmp_path)}
@@ -36,7 +36,7 @@ def test_an_ipv6_address_stands_in_brackets(tmp_path):
 
 
 @pytest.mark.parametrize("auth", ["secret", ":secret", "lab:", "lab:two words"])
-def test_a_login_that_is_none_is_refused_and_not_repeated(auth):
+def test_an_invalid_login_is_refused_without_being_echoed(auth):
     with pytest.raises(BadSettingError, match=r"^ZK_AUTH: that is not user:password") as refused:
         Settings.from_environment({"ZK_AUTH": auth})
     assert auth not in str(refused.value)
@@ -71,12 +71,12 @@ def test_a_bad_server_or_name_is_refused_in_one_line_with_a_remedy(name, text, r
         ("CLASSROOM", "", "classroom", False, ()),
     ],
 )
-def test_a_workers_limits_are_told_in_hours_mib_and_seconds(tmp_path, name, text, field, value, bad):
+def test_a_workers_limits_are_given_in_hours_mib_and_seconds(tmp_path, name, text, field, value, bad):
     folders = {"SHARED_DIR": str(tmp_path), "BACKUP_DIR": str(tmp_path)}
     assert getattr(WorkerSettings.from_environment({**folders, name: text}), field) == value
-    for one in bad:
+    for bad_text in bad:
         with pytest.raises(BadSettingError, match=f"^{name}: "):
-            WorkerSettings.from_environment({**folders, name: one})
+            WorkerSettings.from_environment({**folders, name: bad_text})
 
 
 def test_a_worker_imports_no_classroom_code_by_default():
@@ -87,14 +87,14 @@ def test_a_worker_imports_no_classroom_code_by_default():
 
 
 @given(st.text())
-def test_hosts_are_taken_or_refused_and_nothing_else(hosts):
+def test_any_zk_hosts_value_is_either_valid_or_refused(hosts):
     with suppress(BadSettingError):
         taken = Settings.from_environment({"ZK_HOSTS": hosts}).zk_hosts
         assert all(0 < int(server.rpartition(":")[2]) < 65536 for server in taken.split(","))
 
 
 @pytest.mark.parametrize("name", BAD_NAMES, ids=repr)
-def test_a_name_that_leads_elsewhere_is_refused_wherever_it_stands(name):
+def test_an_unsafe_name_is_refused_by_every_path_function(name):
     of_jobs = (paths.job, paths.backup_ack, paths.outcome)
     others = (paths.checked, paths.node, paths.run, paths.object_root, lambda given: paths.replica(given, 1))
     for make in (*of_jobs, *others):
@@ -109,7 +109,7 @@ def test_a_plain_name_is_one_component_below_its_root(name):
     assert paths.job(name).count("/") == 2
 
 
-def test_a_level_that_there_is_not_is_said_in_a_line(monkeypatch):
+def test_an_unknown_log_level_is_refused(monkeypatch):
     monkeypatch.setenv("LOGLEVEL", "loud")
     with pytest.raises(BadSettingError, match="LOGLEVEL: 'LOUD' is no level"):
         settings.begin_log()

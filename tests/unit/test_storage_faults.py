@@ -1,4 +1,4 @@
-"""Unreadable and foreign files do not stop a worker from repairing its copies."""
+"""These tests check that unreadable and foreign files do not stop a worker from repairing its copies."""
 
 import errno
 import os
@@ -23,7 +23,7 @@ def test_only_an_io_error_marks_an_intermediate_file_as_damaged(monkeypatch, num
 
 @pytest.fixture
 def sweeper(tmp_path, monkeypatch):
-    """A sweeper for whom every job is over, on a disk with one upload."""
+    """Return a sweeper that treats every job as finished, on a disk with one upload."""
     disk = UploadDisk(tmp_path / "own", Volume(tmp_path / "shared"))
     disk.blob("job", "0" * 64).write_bytes(b"upload")
     monkeypatch.setattr(uploads, "is_used", lambda *_: True)
@@ -38,7 +38,7 @@ def test_the_sweep_leaves_a_foreign_file_and_goes_on(sweeper, tmp_path):
     assert list(foreign.parent.iterdir()) == [foreign]
 
 
-def test_a_full_sweep_that_is_due_runs_although_other_jobs_have_just_ended(sweeper):
+def test_a_due_full_sweep_runs_even_if_other_jobs_just_ended(sweeper):
     sweeper._ended.add("another")
     sweeper._sweep()
     assert sweeper._disk.kept() == set()

@@ -1,4 +1,4 @@
-"""How a process reaches what is outside of it: whoever asks takes it from one place."""
+"""This test checks that a process reaches the outside world only through its Surroundings object."""
 
 from contextlib import closing
 from types import SimpleNamespace
@@ -15,6 +15,8 @@ from app.zookeeper.surroundings import Surroundings, around, put_into
 
 
 class Recorded(Surroundings):
+    """Surroundings that record each call and connect to nothing."""
+
     def __init__(self):
         self.asked = []
 
@@ -33,7 +35,7 @@ class Recorded(Surroundings):
         self.asked.append(("become", *words))
 
 
-def test_who_is_put_elsewhere_reaches_nothing_of_the_real():
+def test_replaced_surroundings_receive_all_outside_calls():
     before, here = around(), Recorded()
     put_into(here)
     try:

@@ -1,4 +1,4 @@
-"""The rules of deciding a transaction: pure, so they are tried on everything that hypothesis thinks of."""
+"""These tests check the pure rules that decide a transaction, mostly with Hypothesis."""
 
 import pytest
 from hypothesis import assume, given, strategies as st
@@ -27,12 +27,13 @@ epochs = st.builds(Epoch, number=numbers, primary=names, backup=st.none() | name
 
 
 def ack_of(author, number, payload):
+    """Return the ACK that this author would write for the payload in this epoch."""
     digest = Digest.of(payload)
     return Ack(author=author, epoch=number, size=digest.size, sha256=digest.sha256)
 
 
 @given(names, numbers, payloads, epochs, payloads)
-def test_an_ack_counts_if_and_only_if_author_epoch_and_payload_are_the_expected_ones(
+def test_an_ack_is_valid_exactly_if_author_epoch_and_payload_match(
     author, number, acknowledged, epoch, payload
 ):
     expected = author == epoch.backup and number == epoch.number and acknowledged == payload
@@ -40,14 +41,14 @@ def test_an_ack_counts_if_and_only_if_author_epoch_and_payload_are_the_expected_
 
 
 @given(epochs, payloads, st.integers(0, 9))
-def test_an_ack_of_the_right_digest_and_a_wrong_size_does_not_count(epoch, payload, size):
+def test_an_ack_with_the_wrong_size_is_invalid(epoch, payload, size):
     assume(size != len(payload) and epoch.backup is not None)
     ack = ack_of(epoch.backup or "", epoch.number, payload).model_copy(update={"size": size})
     assert not is_valid_ack(ack, epoch, Digest.of(payload))
 
 
 @given(st.none() | st.builds(ack_of, names, numbers, payloads), st.lists(epochs, max_size=3), payloads)
-def test_a_new_primary_commits_only_on_an_ack_that_counts_in_one_of_its_epochs(ack, known, payload):
+def test_a_new_primary_commits_only_on_a_valid_ack_of_a_known_epoch(ack, known, payload):
     digest = Digest.of(payload)
     expected = ack is not None and any(is_valid_ack(ack, epoch, digest) for epoch in known)
     assert takeover_decision(ack, known, digest) == ("committed" if expected else "aborted")
@@ -71,9 +72,7 @@ COMMITTED, ABORTED = (Outcome.of(decision, NO_EPOCH, Digest.of(b"payload")) for 
         (ABORTED, None, False, "drop"),
     ],
 )
-def test_a_backup_copies_what_may_be_committed_and_drops_only_what_is_aborted(
-    outcome, payload, blanked, step
-):
+def test_a_backup_copies_what_may_commit_and_drops_only_aborted_payloads(outcome, payload, blanked, step):
     assert backup_step(outcome, payload, blanked) == step
 
 
@@ -85,7 +84,7 @@ settled_lists = st.lists(
 
 
 @given(settled_lists, st.floats(0, 4 * KEEP_S), st.integers(0, 5))
-def test_only_what_is_old_and_not_among_the_last_is_forgotten(settled, now_s, keep_last):
+def test_only_old_outcomes_beyond_the_most_recent_are_forgotten(settled, now_s, keep_last):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(transactions, "KEEP_LAST", keep_last)
         gone = set(forgettable(settled, now_s))
@@ -99,14 +98,14 @@ def test_only_what_is_old_and_not_among_the_last_is_forgotten(settled, now_s, ke
         assert max(decided_s[job_id] for job_id in gone) <= min(decided_s[job_id] for job_id in kept)
 
 
-def test_the_last_thousand_stay_however_old():
+def test_the_last_thousand_outcomes_are_kept_at_any_age():
     settled = [(float(second), f"{second:04}") for second in range(KEEP_LAST + 2)]
     assert forgettable(settled, now_s=1e9) == ["0000", "0001"]
     assert forgettable(settled, now_s=float(KEEP_LAST)) == []
 
 
 @given(st.text())
-def test_the_same_request_has_the_same_id_which_can_stand_in_a_path(request_id):
+def test_a_job_id_is_deterministic_and_valid_in_a_path(request_id):
     job_id = job_id_for(request_id)
     assert job_id == job_id_for(request_id) == job_id_for(job_id)
     assert paths.checked(job_id) == job_id
@@ -119,7 +118,7 @@ def test_different_requests_have_different_ids(one, other):
 
 
 @given(st.uuids())
-def test_a_uuid_is_taken_as_it_is_however_it_is_written(request_id):
+def test_every_spelling_of_a_uuid_gives_the_same_job_id(request_id):
     forms = [str(request_id), request_id.hex, str(request_id).upper(), f"{{{request_id}}}", request_id.urn]
     assert {job_id_for(form) for form in forms} == {str(request_id)}
 
@@ -132,14 +131,14 @@ def test_a_uuid_is_taken_as_it_is_however_it_is_written(request_id):
         (lambda data: Epoch.from_znode(data, 0), "epoch"),
     ],
 )
-def test_what_is_no_record_is_refused_with_a_message(read, name):
+def test_a_malformed_record_is_refused_with_its_type_name(read, name):
     for data in (b"", b"{}", b"no JSON"):
         with pytest.raises(Malformed, match=f"is no {name}"):
             read(data)
 
 
 @given(st.builds(ack_of, names, numbers, payloads))
-def test_a_record_is_read_as_it_was_written(ack):
+def test_records_round_trip_and_are_not_confused(ack):
     assert Ack.from_bytes(ack.to_bytes()) == ack
     outcome = Outcome(decision="aborted", by=ack.author, epoch=ack.epoch, size=ack.size, sha256=ack.sha256)
     assert Outcome.from_bytes(outcome.to_bytes()) == outcome
@@ -150,7 +149,7 @@ def test_a_record_is_read_as_it_was_written(ack):
 
 
 @given(epochs, names)
-def test_every_change_is_the_next_number_and_version_and_only_a_new_primary_changes_both(epoch, name):
+def test_every_change_increments_the_epoch_and_a_new_primary_has_no_backup(epoch, name):
     for changed in (
         epoch.led_by(name, "seat"),
         epoch.backed_up_by(name, "seat"),

@@ -1,4 +1,4 @@
-"""Files on the shared volume and uploads on a worker's disk: there whole, or not at all."""
+"""These tests check that files on the shared volume and on a worker's disk are complete or absent."""
 
 import errno
 import hashlib
@@ -35,7 +35,7 @@ def disk(tmp_path, shared):
 
 
 def received(disk, data=DATA, most_bytes=1 << 20):
-    """An upload that has arrived on this disk."""
+    """Receive an upload onto this disk and return its path."""
     spool = disk.spool(most_bytes)
     try:
         for begin in range(0, len(data), 777):
@@ -48,7 +48,7 @@ def received(disk, data=DATA, most_bytes=1 << 20):
     return disk.blob(JOB, hashlib.sha256(data).hexdigest())
 
 
-def test_a_disk_that_fails_after_an_upload_was_stored_changes_no_answer(disk, monkeypatch):
+def test_a_failed_cleanup_does_not_fail_a_stored_upload(disk, monkeypatch):
     monkeypatch.setattr(Path, "unlink", Mock(side_effect=OSError(errno.EROFS, "Read-only file system")))
     assert received(disk).read_bytes() == DATA
 
@@ -69,16 +69,16 @@ def test_a_manifest_is_not_kept_without_its_bytes(disk, shared, there):
     assert not disk.kept()
 
 
-def test_an_upload_whose_name_cannot_be_synced_is_not_there_at_the_next_try(disk, shared, monkeypatch):
+def test_an_upload_whose_name_cannot_be_synced_is_not_kept(disk, shared, monkeypatch):
     shared.upload(JOB, SHA256).write_bytes(DATA)
-    endings = [None, None, OSError(errno.EIO, "broken disk")]  # of the file, its folder, and that again
+    endings = [None, None, OSError(errno.EIO, "broken disk")]  # the file, then its folder twice
     monkeypatch.setattr(volume, "fsync", Mock(side_effect=endings))
     with pytest.raises(OSError, match="broken disk"):
         disk.fetch(JOB, MANIFEST.to_bytes())
     assert not disk.kept()
 
 
-def test_to_keep_a_manifest_is_to_have_its_bytes_until_it_is_discarded(disk, shared):
+def test_a_saved_manifest_keeps_its_upload_until_discarded(disk, shared):
     shared.upload(JOB, SHA256).write_bytes(DATA)
     disk.save(JOB, MANIFEST.to_bytes())
     assert disk.blob(JOB, SHA256).read_bytes() == DATA
@@ -94,8 +94,8 @@ def test_a_manifest_without_its_upload_is_not_loaded(disk, shared):
     assert disk.load(JOB, KEPT) is None
 
 
-def test_discarding_a_manifest_leaves_the_bytes_of_another_one_with_the_same_id(disk):
-    """Its id already belonged to another upload, so it was refused."""
+def test_discarding_a_manifest_keeps_another_upload_with_the_same_id(disk):
+    """The discarded upload was refused, because its id already belonged to the other one."""
     received(disk)
     disk.save(JOB, MANIFEST.to_bytes())
     received(disk, b"another")
@@ -124,15 +124,15 @@ def test_a_damaged_local_copy_does_not_replace_the_shared_copy(disk, shared):
 def test_half_received_uploads_are_gone_after_a_restart(disk, shared):
     left = disk.spool(1 << 20)
     left.write(DATA)
-    (disk._blobs / ".DS_Store").touch()  # somebody has looked at it
+    (disk._blobs / ".DS_Store").touch()  # left by the macOS Finder
     again = UploadDisk(disk.folder.parent, shared)
     assert [path.name for path in again._blobs.iterdir()] == [".DS_Store"]
     left.close()
 
 
-def test_what_a_power_cut_has_torn_is_not_taken_for_an_upload(disk, shared, tmp_path):
+def test_an_upload_torn_by_a_power_cut_is_fetched_again(disk, shared, tmp_path):
     shared.upload(JOB, SHA256).write_bytes(DATA)
-    blob = received(disk)  # named, and not yet synced: as many zeros may be left
+    blob = received(disk)  # named but not synced, so a power cut may leave only zeros
     blob.write_bytes(bytes(len(DATA)))
     UploadDisk(tmp_path / "own", shared).fetch(JOB, MANIFEST.to_bytes())
     assert blob.read_bytes() == DATA
@@ -151,8 +151,8 @@ def test_a_name_from_a_record_never_leads_out_of_the_volume(shared, name):
         shared.scratch(JOB, name)
 
 
-def test_many_uploads_that_come_slowly_wait_in_little_memory(disk):
-    """Of each a part has come, a little less than one alone would have written at once."""
+def test_many_slow_uploads_use_little_memory(disk):
+    """Each upload has received a little less than a single upload would buffer before writing."""
     tracemalloc.start()
     try:
         spools = [disk.spool(1 << 30) for _ in range(200)]
@@ -167,11 +167,11 @@ def test_many_uploads_that_come_slowly_wait_in_little_memory(disk):
             spool.close()
 
 
-# --- they are taken as long as a worker's disk has room for all of them together ----------------------------
+# --- uploads are admitted while the worker's disk has room for all of them ---------------------------------
 
 
 @pytest.mark.parametrize(("size", "fit"), [(100, 4), (None, 4), (10, 40), (100_000, 4)])
-def test_one_too_many_is_turned_away_and_is_welcome_when_another_has_ended(size, fit):
+def test_an_upload_over_capacity_is_refused_until_another_ends(size, fit):
     admission = Admission(100, lambda: 0)
     with ExitStack() as taken:
         for _ in range(fit):
@@ -184,7 +184,7 @@ def test_one_too_many_is_turned_away_and_is_welcome_when_another_has_ended(size,
         assert admission.under_way == 1
 
 
-def test_what_waits_for_its_jobs_end_takes_room_too():
+def test_uploads_of_unfinished_jobs_count_against_capacity():
     kept = [301]
     admission = Admission(100, lambda: kept[0])
 
@@ -197,13 +197,13 @@ def test_what_waits_for_its_jobs_end_takes_room_too():
         pass
 
 
-def test_who_has_an_upload_mends_a_shared_copy_of_the_right_size_and_spreads_no_damage(disk, shared):
-    own, there, other = received(disk), shared.upload(JOB, SHA256), DATA[::-1]
-    there.write_bytes(other)
+def test_sharing_repairs_a_corrupt_shared_copy_and_spreads_no_damage(disk, shared):
+    local_copy, shared_copy, corrupt = received(disk), shared.upload(JOB, SHA256), DATA[::-1]
+    shared_copy.write_bytes(corrupt)
     disk.share(JOB)
-    assert there.read_bytes() == DATA
-    there.unlink()
-    own.write_bytes(other)
+    assert shared_copy.read_bytes() == DATA
+    shared_copy.unlink()
+    local_copy.write_bytes(corrupt)
     with pytest.raises(Damaged):
         disk.share(JOB)
-    assert not there.exists()
+    assert not shared_copy.exists()

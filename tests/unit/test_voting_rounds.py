@@ -1,4 +1,4 @@
-"""A vote belongs to exactly one round, and stored rounds survive a change of master or release."""
+"""These tests check that a vote belongs to one round, and that rounds survive a new master or release."""
 
 from types import SimpleNamespace
 
@@ -17,6 +17,7 @@ VOTER = "a" * 16
 
 
 def chronicle_with(**kept):
+    """Return a fake chronicle that has these stored entries."""
     return SimpleNamespace(kept=kept, save=lambda **_: None, settle=lambda: True)
 
 

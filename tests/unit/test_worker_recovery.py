@@ -1,4 +1,4 @@
-"""Simulated workers lose no acknowledged job, and finish each job once a fault has ended."""
+"""These tests check that simulated workers keep each acknowledged job and finish it after a fault."""
 
 import pytest
 
@@ -9,6 +9,7 @@ pytestmark = pytest.mark.whole
 
 
 def run(scenario):
+    """Run a scenario of ``recovery_scenarios`` and return its result."""
     return scenes(recovery_scenarios, scenario)[scenario]
 
 
@@ -22,12 +23,12 @@ def test_a_new_backup_gets_an_upload_whose_shared_copy_is_damaged(damage):
     assert run(f"damaged_shared_upload {damage}") == [True, 200, "done"]
 
 
-def test_a_job_survives_the_loss_of_its_shared_copy_then_the_backup_then_the_primary():
+def test_a_job_survives_losing_its_shared_copy_backup_and_primary():
     assert run("pods_replaced_in_turn") == "done"
 
 
 @pytest.mark.parametrize("role", ["backup", "primary"])
-def test_a_member_fetches_an_upload_that_was_unavailable_when_it_took_its_role(role):
+def test_a_new_member_fetches_an_upload_once_it_becomes_available(role):
     assert run(f"role_taken_without_the_upload {role}") == [True, "done"]
 
 
@@ -40,7 +41,7 @@ def test_candidates_with_full_disks_let_another_become_the_backup(where):
     assert run(f"full_disk {where}") == [200, "done"]
 
 
-def test_with_too_few_workers_a_retry_gets_its_job_and_a_new_upload_is_refused():
+def test_too_few_workers_accept_a_retry_but_refuse_a_new_upload():
     assert run("retry_with_too_few_workers") == [True, 503, "done"]
 
 

@@ -1,4 +1,4 @@
-"""Whatever stands in a znode: it is read, or refused with a message that fits on a line, and nothing else."""
+"""These tests check that any data in a znode is either parsed or refused with a one-line message."""
 
 import json
 
@@ -28,7 +28,7 @@ READERS = {
     "object": json_object,
     "what a change is merged into": parse_leniently,
 }
-# What their fields are called, so that some of what is tried gets beyond the names.
+# The records' field names, so that some generated objects pass the check for unknown fields.
 FIELDS = sorted(
     {name for record in RECORDS for name in record.model_fields} | {"number", "counter", "writer"}
 )
@@ -49,7 +49,7 @@ NASTY = [
 
 
 @pytest.mark.parametrize("reader", READERS)
-def test_the_nastiest_bytes_are_read_or_refused(reader):
+def test_extreme_inputs_are_read_or_refused(reader):
     for data in NASTY:
         read_or_refused(READERS[reader], data)
 
@@ -60,24 +60,25 @@ def test_any_bytes_are_read_or_refused(reader, data):
 
 
 def read_or_refused(reader, data):
-    value, said = None, ""
+    """Assert that the reader parses the data or raises Malformed with one short line."""
+    value, message = None, ""
     try:
         value = reader(data)
     except Malformed as error:
-        said = str(error)
-    assert len(said) < MOST_LETTERS
-    assert "\n" not in said
+        message = str(error)
+    assert len(message) < MOST_LETTERS
+    assert "\n" not in message
     if isinstance(value, Stored):
         assert type(value).from_bytes(value.to_bytes()) == value, "what was read can be written again"
 
 
 @given(st.dictionaries(st.text(max_size=3), values, max_size=3))
-def test_numbers_that_nobody_counts_to_are_in_no_object(value):
-    def numbers(one):
-        if isinstance(one, dict | list):
-            inside = one.values() if isinstance(one, dict) else one
+def test_an_object_with_an_out_of_range_number_is_refused(value):
+    def numbers(node):
+        if isinstance(node, dict | list):
+            inside = node.values() if isinstance(node, dict) else node
             return [number for part in inside for number in numbers(part)]
-        return [one] if isinstance(one, int | float) else []
+        return [node] if isinstance(node, int | float) else []
 
     fits = all(abs(number) <= MOST for number in numbers(value))
     try:
@@ -90,8 +91,8 @@ def test_numbers_that_nobody_counts_to_are_in_no_object(value):
         assert json.loads(json.dumps(read, allow_nan=False)) == value, "and a page can be told of it"
 
 
-def test_a_forged_epoch_that_was_never_counted_to_is_none():
-    """Else the next one would be above it, and the one after that, until nobody can write it."""
+def test_an_epoch_number_above_the_znode_version_is_malformed():
+    """Otherwise later epochs would count on from the forged number, until one is too large to write."""
     data = Epoch(8, "a", "a~1~0000000001").to_bytes()
 
     assert Epoch.from_znode(data, 8).number == 8
@@ -107,11 +108,11 @@ def test_a_name_in_an_epoch_is_one_component_of_a_path(field, name):
 
 
 @pytest.mark.parametrize("sha256", ["", "../../../etc/passwd", "x" * 64, "0" * 63, "0" * 64 + "\n"])
-def test_a_digest_that_is_part_of_a_files_name_is_a_digest(sha256):
-    said = {"decision": "aborted", "by": "a", "epoch": 1, "size": 0, "sha256": sha256}
+def test_a_digest_used_in_a_file_name_must_be_valid(sha256):
+    fields = {"decision": "aborted", "by": "a", "epoch": 1, "size": 0, "sha256": sha256}
 
     with pytest.raises(Malformed):
-        Outcome.from_bytes(json.dumps(said).encode())
+        Outcome.from_bytes(json.dumps(fields).encode())
 
 
 @pytest.mark.parametrize(
@@ -123,8 +124,8 @@ def test_a_digest_that_is_part_of_a_files_name_is_a_digest(sha256):
         (Done, {"by": "a", "attempt": 1, "error": "e" * 900_000}),
     ],
 )
-def test_what_is_copied_into_other_records_leaves_room_in_them(record, said):
-    """Else the server hangs up on who copies it, again and again."""
+def test_fields_that_are_copied_into_other_records_are_bounded(record, said):
+    """Otherwise the server would disconnect the client that copies the field, on every retry."""
     with pytest.raises(Malformed):
         record.from_bytes(json.dumps(said).encode())
 
@@ -132,27 +133,27 @@ def test_what_is_copied_into_other_records_leaves_room_in_them(record, said):
 @pytest.mark.parametrize(
     "forged", ["0", "junk", "worker-0", "~", "~~0000000000", "a~b", "a~b~1", "a/b~c~0000000000", "9" * 5000]
 )
-def test_a_name_that_no_candidate_takes_is_no_seat(forged):
+def test_a_malformed_seat_name_is_ignored(forged):
     seats = ["b~ff~0000000002", "a~aa~0000000001"]
 
     assert in_line([forged, *seats]) == ("a~aa~0000000001", "b~ff~0000000002")
 
 
-def test_nothing_is_written_above_the_last_version_that_there_is():
+def test_a_version_above_the_maximum_is_refused():
     assert Version(MOST, "").counter == MOST
     with pytest.raises(Refused):
         Version(MOST + 1, "")
 
 
 class _NextAttempt(Attempt):
-    """Each record has its format's number, once that isn't 10.1's any more."""
+    """An Attempt of a future release. A record states its format once that differs from release 10.1's."""
 
     FORMAT = 2
 
     host: str = ""
 
 
-def test_a_record_of_a_later_release_says_so_and_todays_is_read_by_both():
+def test_a_newer_format_is_reported_and_the_current_one_is_read_by_both():
     today, later = Attempt(number=3, by="a"), _NextAttempt(number=3, by="a", host="b")
 
     assert today.to_bytes() == b'{"number":3,"by":"a","errors":[]}', "10.1 takes no other field"
@@ -162,7 +163,7 @@ def test_a_record_of_a_later_release_says_so_and_todays_is_read_by_both():
         Attempt.from_bytes(later.to_bytes())
 
 
-def test_a_record_without_a_number_that_does_not_fit_is_no_later_one():
+def test_an_invalid_record_without_a_format_is_not_reported_as_newer():
     with pytest.raises(Malformed) as raised:
         Attempt.from_bytes(b'{"number":3,"host":"b"}')
     assert not isinstance(raised.value, Newer)

@@ -1,4 +1,4 @@
-"""Who is out of reach keeps its card and its copy, until another has its place."""
+"""These tests check that an unreachable pod keeps its card and its copy until another replaces it."""
 
 from unittest.mock import MagicMock
 
@@ -11,25 +11,28 @@ LONG_AGO = now_ms() - _KEPT_MS
 
 @pytest.fixture
 def away():
-    """Of the pods that are there now. ``first``: a page's first look, under a master since ``epoch_at``."""
+    """Return a function that takes the present pods and returns the absent ones, with when each left.
+
+    ``first`` marks a page's first view. ``epoch_at`` is the time at which the master took over.
+    """
     kept = {}
 
     def seen(*names, first=False, epoch_at=7):
         pods = Pods(MagicMock(), lambda: None, kept)
         pods.view = None if first else {"pods": []}
-        return {one["pod"]: one["left"] for one in pods._away([{"pod": name} for name in names], epoch_at)}
+        return {card["pod"]: card["left"] for card in pods._away([{"pod": name} for name in names], epoch_at)}
 
     return seen
 
 
-def test_a_pod_is_away_until_it_is_back_or_another_has_its_place(away):
+def test_a_pod_is_away_until_it_returns_or_is_replaced(away):
     assert away("a", "b", "c") == {}
     assert list(away("a")) == ["b", "c"]
     assert list(away("a", "d")) == ["c"]
     assert away("a", "c", "d") == {}
 
 
-def test_who_left_with_the_former_master_did_so_before_the_next_one_led_and_is_forgotten_in_the_end(away):
+def test_a_pod_lost_in_a_failover_is_dated_to_it_and_later_forgotten(away):
     away("a", "b")
     since = now_ms() - 5_000
 

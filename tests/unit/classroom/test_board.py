@@ -1,4 +1,4 @@
-"""What the board says of a worker that has obeyed, and whose answer was lost or late."""
+"""These tests check what the fault board shows when a worker obeys an order but its reply is lost."""
 
 import json
 
@@ -13,7 +13,7 @@ from tests.conftest import eventually
 
 @pytest.fixture
 def silent_worker():
-    """Its address. It does what it is told, and hangs up; asked how it is, it answers."""
+    """Yield the URL of a fake worker that obeys orders without replying, but answers status requests."""
     listener = eventlet.listen(("127.0.0.1", 0))
 
     def serve():
@@ -33,23 +33,23 @@ def silent_worker():
     listener.close()
 
 
-def test_a_new_masters_board_tells_that_nobody_is_harmed(tmp_path):
-    told = []
-    board = FaultBoard(tmp_path, lambda: told.append(board.harms))
+def test_a_new_masters_board_reports_that_there_are_no_faults(tmp_path):
+    reports = []
+    board = FaultBoard(tmp_path, lambda: reports.append(board.harms))
     board.start()
-    assert eventually(lambda: told) == [{}]  # which ends what a former master had noted
+    assert eventually(lambda: reports) == [{}]  # this ends the faults that a former master recorded
     board.stop()
 
 
-def test_an_order_without_an_answer_is_in_doubt_and_then_seen_to_be_done(tmp_path, silent_worker):
+def test_an_unanswered_order_is_in_doubt_and_later_shown_as_applied(tmp_path, silent_worker):
     board = FaultBoard(tmp_path, lambda: None)
     board.register("worker-1", silent_worker)
 
     with pytest.raises(InDoubt):
         board.order("worker-1", PageOrder(CUT, "0123abcd"))
 
-    harm = eventually(lambda: board.harms)["worker-1"]
-    assert (harm["fault"], harm["at"]) == (CUT, 1_000), "since it was done, and not since it is known"
+    fault = eventually(lambda: board.harms)["worker-1"]
+    assert (fault["fault"], fault["at"]) == (CUT, 1_000), "since it was done, and not since it is known"
     eventlet.sleep(0.01)
-    assert board.harms["worker-1"]["left_s"] < harm["left_s"], "who looks later has less to wait for"
+    assert board.harms["worker-1"]["left_s"] < fault["left_s"], "who looks later has less to wait for"
     board.stop()

@@ -1,4 +1,4 @@
-"""The strip's events: when each happened, whoever tells of it, and under whichever master."""
+"""These tests check the times of the events on the page's strip, also across a change of master."""
 
 from functools import partial
 from unittest.mock import MagicMock
@@ -18,10 +18,11 @@ def chronicle(tmp_path):
 
 
 def spans(chronicle, kind):
-    return [(one["pod"], one["at"], one["to"]) for one in chronicle.view if one["kind"] == kind]
+    """Return the pod, start and end of each event of this kind."""
+    return [(event["pod"], event["at"], event["to"]) for event in chronicle.view if event["kind"] == kind]
 
 
-def test_a_leader_has_led_until_it_crashed_and_not_until_the_next_one_did(chronicle):
+def test_a_leaders_term_ends_at_its_crash_not_at_the_next_election(chronicle):
     now = now_ms()
     chronicle.leads("worker-1", 1, now - 60_000)
     chronicle.leads("worker-2", 2, now - 2_000)  # the crash is heard of later
@@ -33,7 +34,7 @@ def test_a_leader_has_led_until_it_crashed_and_not_until_the_next_one_did(chroni
     ]
 
 
-def test_only_the_fault_that_lasted_until_the_next_leader_has_ended_a_rule(chronicle, monkeypatch):
+def test_only_a_fault_that_lasts_until_the_next_leader_ends_a_term(chronicle, monkeypatch):
     began = now_ms()
 
     def at(seconds):
@@ -58,7 +59,7 @@ def test_only_the_fault_that_lasted_until_the_next_leader_has_ended_a_rule(chron
     assert spans(chronicle, "leader") == [("worker-3", began + 300_000, None)]
 
 
-def test_a_fault_has_ended_when_it_is_no_longer_told_of(chronicle):
+def test_a_fault_ends_when_it_is_no_longer_reported(chronicle):
     now = now_ms()
     chronicle.lasting("gone", {"worker-1": ("gone", "gone", now - 9_000)})
     chronicle.lasting("fault", {"worker-1": ("cut", "cut off", now - 9_500)})
@@ -71,12 +72,12 @@ def test_a_fault_has_ended_when_it_is_no_longer_told_of(chronicle):
 
 @pytest.fixture
 def master(chronicle, tmp_path, monkeypatch):
-    """Makes the next one's bench."""
+    """Return a function that creates the bench of a new master."""
     monkeypatch.setattr(registers, "ReplicaView", lambda *_: MagicMock(hosts={1: "worker-1", 3: "worker-3"}))
     return partial(registers.Bench, MagicMock(), None, tmp_path, MagicMock(), MagicMock(), chronicle)
 
 
-def test_a_fault_that_outlives_its_master_is_one_and_a_crash_ends_when_its_pod_is_back(master):
+def test_a_fault_is_recorded_once_across_masters_and_ends_on_recovery(master):
     crash, cut = {"worker-1": {"fault": "crash"}}, {"worker-3": {"fault": "cut"}}
     master().harm(crash | cut)
     master().harm(crash)
@@ -86,12 +87,12 @@ def test_a_fault_that_outlives_its_master_is_one_and_a_crash_ends_when_its_pod_i
     (bench := master()).harm({})
 
     faults = read_history(bench.history().splitlines()).faults
-    assert " ".join(one.op + one.value[6:] for one in faults) == "crash-1 cut-3 heal-3 restart-1"
-    assert all(one.to_ns for one in timeline(faults))
+    assert " ".join(fault.op + fault.value[6:] for fault in faults) == "crash-1 cut-3 heal-3 restart-1"
+    assert all(fault.to_ns for fault in timeline(faults))
 
 
-def test_a_round_in_which_nothing_was_written_is_the_next_masters_too(master, tmp_path, monkeypatch):
-    monkeypatch.setattr(registers, "_LATE_S", 10**6)  # there is no ZooKeeper to forget in
+def test_a_round_without_writes_is_passed_to_the_next_master(master, tmp_path, monkeypatch):
+    monkeypatch.setattr(registers, "_LATE_S", 10**6)  # no ZooKeeper here to delete old rounds from
     master().turn({"w": 2, "r": 2})
 
     assert registers.Round.latest(tmp_path) == registers.Round(2, 2, 2), (
@@ -99,7 +100,7 @@ def test_a_round_in_which_nothing_was_written_is_the_next_masters_too(master, tm
     )
 
 
-def test_a_path_that_a_former_master_has_cut_is_whole_under_the_next(chronicle, master):
+def test_a_path_cut_by_a_former_master_is_healed_under_the_next(chronicle, master):
     master()._part([3])
     assert [(pod, to) for pod, _, to in spans(chronicle, "path cut")] == [("worker-3", None)]
 
@@ -109,7 +110,7 @@ def test_a_path_that_a_former_master_has_cut_is_whole_under_the_next(chronicle, 
     assert began <= ended
 
 
-def test_the_next_masters_pages_know_of_the_last_two_minutes_and_of_no_more(chronicle, tmp_path, monkeypatch):
+def test_the_next_master_shows_only_the_last_two_minutes(chronicle, tmp_path, monkeypatch):
     now = now_ms()
     chronicle.note("old", "upload", "long ago", now - 121_000)
     chronicle.note("new", "upload", "just now", now - 100_000)
@@ -118,12 +119,12 @@ def test_the_next_masters_pages_know_of_the_last_two_minutes_and_of_no_more(chro
 
     following = Chronicle(tmp_path / "page.json", lambda key: None)
 
-    assert [one["words"] for one in following.view] == ["just now"]
+    assert [event["words"] for event in following.view] == ["just now"]
     assert following.kept["trail"] == {"job": "a"}
     monkeypatch.setattr(module, "now_ms", lambda: now + 30_000)
     assert following.view == []
 
 
-def test_a_torn_file_is_none(tmp_path):
+def test_a_torn_file_gives_an_empty_chronicle(tmp_path):
     (tmp_path / "page.json").write_text('{"events": {', encoding="utf-8")
     assert Chronicle(tmp_path / "page.json", lambda key: None).view == []

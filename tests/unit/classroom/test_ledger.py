@@ -1,4 +1,4 @@
-"""The history of the page's register outlives its master, and is judged as it grows."""
+"""These tests check that the page's register history survives its master and is checked as it grows."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def read(ledger, value):
     ledger.record("page", "read", "full", None, lambda: held(value))
 
 
-def test_the_next_master_judges_what_the_former_one_has_recorded(tmp_path):
+def test_the_next_master_checks_the_former_masters_history(tmp_path):
     former = Ledger(tmp_path / "round")
     write(former, "a-1")
     write(former, "b-2")
@@ -34,7 +34,7 @@ def test_the_next_master_judges_what_the_former_one_has_recorded(tmp_path):
     assert Ledger(tmp_path / "round").judge()["full"].outcome == "violated"
 
 
-def test_a_write_that_its_master_did_not_survive_may_be_read(tmp_path):
+def test_a_write_interrupted_by_the_masters_crash_may_be_read(tmp_path):
     dying = Ledger(tmp_path / "round")
 
     def die():
@@ -49,7 +49,7 @@ def test_a_write_that_its_master_did_not_survive_may_be_read(tmp_path):
     assert following.judge()["full"].outcome == "held"
 
 
-def test_an_ending_that_is_unknown_is_recorded_as_that_and_goes_on(tmp_path):
+def test_a_write_in_doubt_is_recorded_as_unknown_and_raises(tmp_path):
     ledger = Ledger(tmp_path / "round")
 
     def in_doubt():
@@ -61,7 +61,7 @@ def test_an_ending_that_is_unknown_is_recorded_as_that_and_goes_on(tmp_path):
     assert [operation.outcome for operation in ledger.history("full").operations] == ["unknown"]
 
 
-def test_a_torn_line_costs_itself(tmp_path):
+def test_a_torn_line_loses_only_that_line(tmp_path):
     write(Ledger(tmp_path / "round"), "a-1")
     with (tmp_path / "round").open("a", encoding="utf-8") as file:
         file.write('{"process": "pa')
@@ -81,14 +81,14 @@ def test_a_long_history_stays_bounded_in_memory_and_on_disk(tmp_path):
     assert len((tmp_path / "round").read_text(encoding="utf-8").splitlines()) < 13_000
 
 
-def test_a_round_is_found_by_its_file_and_another_dial_begins_the_next(tmp_path):
+def test_the_latest_round_is_found_by_file_and_new_quorums_start_the_next(tmp_path):
     assert Round.latest(tmp_path) == Round(1, 3, 3)
     following = Round(9).next({"w": 2, "r": 2})
-    for now in (Round(9), following):
-        (tmp_path / now.file).touch()
+    for round_ in (Round(9), following):
+        (tmp_path / round_.file).touch()
     (tmp_path / "round-99-w7-r7.jsonl").touch()
 
     assert Round.latest(tmp_path) == following == Round(10, 2, 2)
-    for told in ({}, {"w": 0, "r": 3}, {"w": 3, "r": 6}, {"w": True, "r": 3}, {"w": "3", "r": 3}):
+    for quorums in ({}, {"w": 0, "r": 3}, {"w": 3, "r": 6}, {"w": True, "r": 3}, {"w": "3", "r": 3}):
         with pytest.raises(BadRequest):
-            following.next(told)
+            following.next(quorums)

@@ -1,4 +1,4 @@
-"""Who runs the lesson, as the master has it."""
+"""This test checks how the master tracks which page controls the lesson."""
 
 import eventlet
 import pytest
@@ -10,17 +10,19 @@ from app.web.chronicle import Chronicle
 PLACE = {"step": 4, "clicks": 1}
 
 
-def test_a_page_that_has_gone_without_a_word_leaves_the_lesson_and_all_are_told(tmp_path, monkeypatch):
+def test_a_silent_page_loses_its_lease_and_listeners_are_notified(tmp_path, monkeypatch):
     monkeypatch.setattr(lesson, "LEASE_S", 0.05)
-    told = eventlet.queue.Queue()
-    one = lesson.Lesson(Chronicle(tmp_path / "page.json", print), lambda: told.put(one.view["held"]))
-    one.move({"page": "0123abcd", **PLACE})
+    updates = eventlet.queue.Queue()
+    current = lesson.Lesson(
+        Chronicle(tmp_path / "page.json", print), lambda: updates.put(current.view["held"])
+    )
+    current.move({"page": "0123abcd", **PLACE})
     with pytest.raises(BadRequest, match="another page"):
-        one.move({"page": "4567cdef", **PLACE})
-    assert told.get(timeout=10)
+        current.move({"page": "4567cdef", **PLACE})
+    assert updates.get(timeout=10)
 
-    assert not told.get(timeout=10)
+    assert not updates.get(timeout=10)
 
-    assert one.view == {"page": "0123abcd", "held": False, **PLACE}
-    one.move({"page": "4567cdef", **PLACE})
-    one.close()
+    assert current.view == {"page": "0123abcd", "held": False, **PLACE}
+    current.move({"page": "4567cdef", **PLACE})
+    current.close()

@@ -1,4 +1,4 @@
-"""What the copies and the uploads promise, judged while a class looks."""
+"""These tests check the page's live verdicts on configuration copies and acknowledged uploads."""
 
 from app.classroom.promises import CopiesRead, PromisedUploads
 from app.mapreduce.master.job_list import Progress
@@ -7,12 +7,15 @@ JOBS = [f"{number:036d}" for number in range(3)]
 
 
 def pods(newest, *versions, away=()):
-    told = [{"pod": f"worker-{number}", "config_version": one} for number, one in enumerate(versions, 1)]
-    gone = [{"pod": f"worker-{number}", "config_version": one} for number, one in enumerate(away, 6)]
-    return {"config": {"version": newest}, "pods": told, "away": gone}
+    """Return a cluster view with these configuration versions on the present and the absent pods."""
+    present = [
+        {"pod": f"worker-{number}", "config_version": version} for number, version in enumerate(versions, 1)
+    ]
+    gone = [{"pod": f"worker-{number}", "config_version": version} for number, version in enumerate(away, 6)]
+    return {"config": {"version": newest}, "pods": present, "away": gone}
 
 
-def test_copies_converge_and_one_that_goes_back_is_convicted():
+def test_copies_converge_and_going_back_is_a_violation():
     copies = CopiesRead()
 
     copies.take(pods(7, 7, 7, 5))

@@ -1,4 +1,4 @@
-"""How a row goes quiet: what nobody answered may come to light only then."""
+"""These tests check how a matrix row ends its faults and goes quiet, when unanswered writes may appear."""
 
 from itertools import chain, repeat
 from types import SimpleNamespace
@@ -20,14 +20,14 @@ QUIET_S = 0.3
 
 
 @pytest.mark.parametrize("fault", [Fault.KILL, Fault.PAUSE, Fault.CUT, Fault.CRASH, Fault.FULL])
-def test_a_harm_is_on_record_until_it_is_undone_however_often_that_is_tried(fault):
+def test_a_fault_is_recorded_until_healing_succeeds(fault):
     away, recorder = Mock(heal=Mock(side_effect=[Unreachable("no server"), None])), Recorder()
     harm(fault, {"node-1": [away]}, 0.001, recorder)
     assert [getattr(call, fault)(), call.heal(), call.heal()] == away.mock_calls
     assert [drawn.to_ns is None for drawn in spans(recorder.history().faults)] == [False]
 
 
-def test_ctrl_c_leaves_servers_whole():
+def test_ctrl_c_restores_the_servers():
     follower = SimpleNamespace(index=1, mode="follower")
     servers = Mock(status=lambda: [follower], kill=Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt):
@@ -35,7 +35,7 @@ def test_ctrl_c_leaves_servers_whole():
     assert servers.mock_calls[-1] == call.mend()
 
 
-def test_a_write_that_comes_to_light_when_it_goes_quiet_is_followed_by_quiet():
+def test_a_write_that_appears_late_restarts_the_quiet_period():
     seen_late = chain(repeat(("v1", None), 2), repeat(("v2", None)))
     register = Mock(write=Mock(side_effect=InDoubt("nobody answered")), read=Mock(side_effect=seen_late))
     recorder = Recorder()

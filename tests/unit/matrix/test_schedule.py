@@ -1,15 +1,15 @@
-"""The nemesis of the matrix: one for all rows, out of a seed, and everything that it harms comes back."""
+"""These tests check the matrix's fault schedule, which all rows share and which depends only on the seed."""
 
 import pytest
 
 from proof.matrix.schedule import REPLICAS, STORM_AT_S, deeds, end_of
 
 SEEDS = range(20)
-# A follower that hears no leader for so long serves nobody any more.
+# A follower that hears nothing from its leader for this long stops serving clients.
 NOTICED_S = 3.0
 
 
-def test_the_same_seed_gives_the_same_deeds_and_another_one_others():
+def test_the_schedule_is_determined_by_the_seed():
     assert deeds(7) == deeds(7)
     assert len({tuple(deeds(seed)) for seed in SEEDS}) == len(SEEDS)
 

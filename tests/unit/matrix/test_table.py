@@ -1,4 +1,4 @@
-"""What the matrix says: never more than was seen, and aloud what theory forbids."""
+"""These tests check that the matrix claims only what was observed, and marks what theory guarantees."""
 
 import dataclasses
 
@@ -22,6 +22,7 @@ FRESH = History.of([write("ada", "v1", 0, 1, key="storm"), read("bob", "v1", 2, 
 
 
 def measured(mechanism, history, faults="standard"):
+    """Return a row of the matrix with the checker's findings for this history."""
     return Measured(mechanism, faults, history, judge_all(history))
 
 
@@ -38,7 +39,7 @@ def test_a_held_cell_has_a_star_only_if_theory_guarantees_it():
     assert "theory forbids that it be broken" in text
 
 
-def test_nothing_that_was_not_seen_is_called_impossible():
+def test_an_unobserved_violation_is_not_called_impossible():
     text = table.as_text([measured(mechanism, FRESH) for mechanism in MECHANISMS], 1).lower()
     assert not {"impossible", "never"} & {*text.split()}
     assert "seen no more than that" in text
@@ -57,7 +58,7 @@ def test_a_violated_cell_leads_to_its_witness():
     assert 'bob read "v1" at 4.000 s although' in " ".join(text.split())
 
 
-def test_what_falls_by_one_witness_is_told_once():
+def test_a_witness_shared_by_several_cells_is_printed_once():
     refused = History.of(
         [write("ada", "v1", 0, 1, "refused", key="storm"), read("bob", "v1", 2, 3, key="storm")]
     )
@@ -73,13 +74,13 @@ def test_a_broken_promise_is_a_violation_and_a_weak_row_may_break():
     assert table.verdict([measured(named("small-quorums"), STALE)]).outcome == "held"
 
 
-def test_a_promise_that_nobody_could_decide_is_in_doubt():
+def test_an_undecided_promise_is_in_doubt():
     row = measured(named("quorum"), FRESH)
     findings = {**row.findings, "causal": Finding("undecided", 2, "who knows")}
     assert table.verdict([dataclasses.replace(row, findings=findings)]).outcome == "in doubt"
 
 
-def test_a_row_of_which_nothing_was_seen_leaves_the_verdict_in_doubt():
+def test_a_row_without_observations_leaves_the_verdict_in_doubt():
     silent = measured(named("quorum"), History.of([write("ada", "v1", 0, 1, "refused", key="storm")]))
     verdict = table.verdict([measured(named("primary"), FRESH), silent])
     assert verdict.outcome == "in doubt"
@@ -87,9 +88,9 @@ def test_a_row_of_which_nothing_was_seen_leaves_the_verdict_in_doubt():
 
 
 def test_json_has_every_cell_with_verdict_operations_and_witness():
-    told = table.as_json([measured(named("follower"), STALE)], 5)
-    assert told["seed"] == 5
-    (row,) = told["rows"]
+    report = table.as_json([measured(named("follower"), STALE)], 5)
+    assert report["seed"] == 5
+    (row,) = report["rows"]
     assert (row["mechanism"], row["faults"]) == ("follower", "standard")
     assert list(row["cells"]) == list(GUARANTEES)
     assert row["cells"]["linearizable"]["verdict"] == "violated"
@@ -114,6 +115,6 @@ def test_the_name_of_a_mechanism_is_escaped_in_html(tmp_path):
     assert "R+W <= N" not in index
 
 
-def test_only_what_checks_everything_promises_everything():
-    whole = {mechanism.name for mechanism in MECHANISMS if mechanism.promised == EVERYTHING}
-    assert whole == {"conditional", "primary", "quorum"}
+def test_only_three_mechanisms_promise_every_guarantee():
+    names = {mechanism.name for mechanism in MECHANISMS if mechanism.promised == EVERYTHING}
+    assert names == {"conditional", "primary", "quorum"}
