@@ -1,12 +1,12 @@
-"""Histories drawn as the textbooks draw them.
+"""This module builds histories from drawings like those in the textbooks.
 
     P1: W(a)
     P2:       W(b)
     P3:              R(b)   R(a)
 
-Time runs to the right, a second each column. `R(-)` reads the initial value, `Wy(a)` writes another key than
-x, `W(a)?` is a write of which nobody knows how it ended, and `W(a)!` was refused. The system recorded
-a as the second value: `W(a)2`, `R(a)2`.
+Time runs to the right, one second per column. `R(-)` reads the initial value, and `Wy(a)` writes the key y
+instead of x. `W(a)?` is a write with an unknown outcome, and `W(a)!` is a refused write. A trailing number
+is a version: `W(a)2` and `R(a)2` mean that the system recorded a as the second value.
 """
 
 import re
@@ -19,6 +19,7 @@ _OUTCOMES = {"": "ok", "?": "unknown", "!": "refused"}
 
 
 def figure(drawing):
+    """Return the history that a drawing shows."""
     operations = []
     for line in drawing.splitlines():
         process = line.partition(":")[0].strip()

@@ -1,10 +1,11 @@
-"""Which model implies which, on histories out of a seed: none of them may be a counterexample.
+"""This module searches random histories for counterexamples to the implications between the models.
 
     python -m tests.unit.checker.implications [HISTORIES [SEED]]
 
-Small histories of three processes, of one key or two, some with the order of writes that the system recorded.
-Of each, every model is decided by the engine; and the brute force says of one key whether it is causal by its
-own definition (an order for each process), and whether the four for one client are kept in one explanation.
+The histories are small, with three processes and one or two keys. Some include the order of writes that
+the system recorded. The checker decides every model for each history. For each key, the brute-force oracle
+also decides whether the history is causal by definition (one order for each process), and whether a single
+explanation satisfies all four session guarantees.
 """
 
 import random
@@ -24,12 +25,12 @@ ARROWS = (
     ("linearizable", "real-time causal"),
     ("sequential", "causal"),
     ("real-time causal", "causal"),
-    *(("causal", one) for one in FOUR),
+    *(("causal", guarantee) for guarantee in FOUR),
 )
 
 
 def keeps(name, operations):
-    """Each by itself, by nothing but its definition."""
+    """Return whether the operations satisfy one model, checked alone and only by its definition."""
     if any(unwritten_reads(operations, Wording(0))):
         return False
     outcome = MODELS[name].judge(operations, recorded_versions(operations), BUDGET).outcome
@@ -38,15 +39,19 @@ def keeps(name, operations):
 
 
 def kept(operations):
+    """Return the names of the models that the operations satisfy."""
     return {name for name in MODELS if keeps(name, operations)}
 
 
 def counterexamples(operations):
-    """What should imply what, and does not, by these operations."""
+    """Return a description of each expected implication that fails for these operations."""
     groups = History.of(operations).by_key().values()
     apart = [kept(group) for group in groups]
     wrong = [
-        f"{one} but not {two}" for one, two in ARROWS for found in apart if one in found and two not in found
+        f"{stronger} but not {weaker}"
+        for stronger, weaker in ARROWS
+        for found in apart
+        if stronger in found and weaker not in found
     ]
     together = {name for name in ("sequential", "real-time causal", "causal") if keeps(name, operations)}
     everywhere = set.intersection(*apart)
@@ -63,7 +68,7 @@ def counterexamples(operations):
 
 
 def random_history(chance):
-    """Some of one key and some of two, with a clock or without, with a record of the order or without."""
+    """Return a history of one or two keys. It may respect real time, and it may have recorded versions."""
     history = clients_history(chance, keys=chance.choice(("x", "x", "xy")), clock=chance.random() < 0.8)
     return recorded(history, chance)
 
@@ -74,18 +79,18 @@ def main(histories=100_000, seed=1):
     wrong = 0
     for number in range(histories):
         operations = random_history(chance)
-        for what in counterexamples(operations):
+        for description in counterexamples(operations):
             wrong += 1
-            sys.stdout.write(f"history {number}: {what}: {operations}\n")
-        if len({one.key for one in operations}) > 1:
+            sys.stdout.write(f"history {number}: {description}: {operations}\n")
+        if len({operation.key for operation in operations}) > 1:
             found["of two keys"] += 1
             continue
         models = kept(operations)
         found.update(models)
         found["each of the four by itself, but not causal"] += set(FOUR) <= models and "causal" not in models
     sys.stdout.write(f"{histories} histories (seed {seed}), {wrong} counterexamples\n")
-    for what, number in sorted(found.items()):
-        sys.stdout.write(f"{number:7} {what}\n")
+    for description, number in sorted(found.items()):
+        sys.stdout.write(f"{number:7} {description}\n")
     return 1 if wrong else 0
 
 

@@ -1,4 +1,4 @@
-"""Histories for the tests: written by hand, or made by hypothesis."""
+"""This module builds operations and histories for the tests, by hand or with Hypothesis."""
 
 import random
 from functools import partial
@@ -13,6 +13,7 @@ READ_OUTCOMES = ("ok", "ok", "ok", "ok", "unknown", "refused")
 
 
 def write(process, value, began, ended, outcome="ok", key="x", version=None, op="write"):
+    """Return a write operation. `began` and `ended` are in seconds."""
     returned_ns = None if ended is None else round(ended * SECOND)
     return Operation(process, op, key, value, round(began * SECOND), returned_ns, outcome, version)
 
@@ -22,7 +23,7 @@ read = partial(write, op="read")
 
 @st.composite
 def any_histories(draw, most=7):
-    """Whatever clients might have recorded: most of these are not linearizable. Ties in time are common."""
+    """Draw an arbitrary history. Most of these are not linearizable, and equal times are common."""
     operations = []
     writes = 0
     for number in range(draw(st.integers(1, most))):
@@ -41,9 +42,9 @@ def any_histories(draw, most=7):
 
 @st.composite
 def real_histories(draw, most=7):
-    """What clients of a register record if each operation takes effect at one moment between its ends.
+    """Draw a history of a correct register: each operation takes effect between its start and its end.
 
-    A refused write takes no effect. An unknown one does or doesn't, perhaps after its client gave up.
+    A refused write has no effect. An unknown write may take effect, even after its client has given up.
     """
     operations = []
     current = None
@@ -64,7 +65,7 @@ def real_histories(draw, most=7):
 
 @st.composite
 def histories_with_a_stale_read(draw):
-    """A real history, then a write, another write, and a read of the first one's value."""
+    """Draw a correct history, followed by two writes and a read of the first write's value."""
     good = draw(real_histories(most=4))
     end = max(operation.returned_ns or 0 for operation in good) // SECOND + 1
     gaps = [draw(st.integers(1, 3)) for _ in range(3)]
@@ -76,7 +77,7 @@ def histories_with_a_stale_read(draw):
 
 
 def large_history(operations, unknown, seed=1):
-    """A real history of ten clients, half of it writes, of which so many are unknown."""
+    """Return a correct history of ten clients. Half of it is writes, of which `unknown` are in doubt."""
     chance = random.Random(seed)
     doubtful = set(chance.sample(range(0, operations, 2), unknown))
     current = None

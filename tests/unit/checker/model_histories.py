@@ -1,4 +1,4 @@
-"""Histories of a few processes, each of which does one thing after the other, out of chance."""
+"""This module generates random histories of a few processes, each of which runs one operation at a time."""
 
 from dataclasses import replace
 
@@ -9,10 +9,11 @@ from tests.unit.checker.making import READ_OUTCOMES, WRITE_OUTCOMES, read, write
 
 
 def clients_history(chance, most=9, keys="x", clock=True):
-    """Whatever a few processes may have recorded, in the order of invocation.
+    """Return an arbitrary history of three processes, in the order of invocation.
 
-    Values are read that may never have been written, and without a clock such as are written only later.
-    Two processes often act at the same instant; one process never does.
+    A read may return a value that was never written. With `clock=False`, it may also return a value that
+    is written only later. Two processes often act at the same instant, but two operations of one process
+    never do.
     """
     free = dict.fromkeys("pqr", 0)  # when each process can begin something new
     plan = []
@@ -30,15 +31,17 @@ def clients_history(chance, most=9, keys="x", clock=True):
             outcome = chance.choice(WRITE_OUTCOMES)
             operations.append(write(process, f"{key}{number}", began, ended, outcome, key))
             continue
-        there = [value for at, its, value in written if its == key and (at <= ended or not clock)]
-        value = "never" if chance.randint(0, 40) == 40 else chance.choice([None, *there, *there])
+        candidates = [
+            value for at, written_key, value in written if written_key == key and (at <= ended or not clock)
+        ]
+        value = "never" if chance.randint(0, 40) == 40 else chance.choice([None, *candidates, *candidates])
         operations.append(read(process, value, began, ended, chance.choice(READ_OUTCOMES), key))
     return operations
 
 
 def recorded(operations, chance):
-    """The same, of a system that gave versions to no value, to all in the order of writes, or to some."""
-    values = [(one.key, one.value) for one in operations if one.op == "write"]
+    """Return the operations with versions added: none, all in the order of the writes, or some at random."""
+    values = [(operation.key, operation.value) for operation in operations if operation.op == "write"]
     kind = chance.choice(("none", "faithful", "any"))
     ranks = range(len(values)) if kind == "faithful" else [chance.randint(0, len(values)) for _ in values]
     versions = {
@@ -47,8 +50,10 @@ def recorded(operations, chance):
         if kind == "faithful" or (kind == "any" and chance.randint(0, 4))
     }
     return [
-        replace(one, version=versions.get((one.key, one.value))) if one.outcome == "ok" else one
-        for one in operations
+        replace(operation, version=versions.get((operation.key, operation.value)))
+        if operation.outcome == "ok"
+        else operation
+        for operation in operations
     ]
 
 
@@ -60,7 +65,10 @@ def clients_histories(**options):
 
 
 def replicas_history(chance, operations, clients, *, lag, sticky, keys="x"):
-    """What clients record of replicas that are up to so many writes behind; sticky ones keep to theirs."""
+    """Return a history of clients that read from replicas which are up to `lag` writes behind.
+
+    A `sticky` client never reads from a replica that is behind what the client has already seen.
+    """
     log = [(key, None) for key in keys]
     seen = [0] * clients
     entries = []
@@ -74,17 +82,17 @@ def replicas_history(chance, operations, clients, *, lag, sticky, keys="x"):
             continue
         at = chance.randint(max(len(keys), len(log) - lag), len(log))
         seen[client] = at = max(at, seen[client]) if sticky else at
-        rank = max(rank for rank, (its, _) in enumerate(log[:at], 1) if its == key)
+        rank = max(rank for rank, (written_key, _) in enumerate(log[:at], 1) if written_key == key)
         entries.append(read(f"client-{client}", log[rank - 1][1], began, ended, "ok", key, (rank, "")))
     return History.of(entries)
 
 
 @st.composite
 def replicas_histories(draw):
-    """The same, short and unrecorded. Most of what is true of them is broken only here and there."""
+    """Draw a short `replicas_history` without versions. Such a history has only occasional violations."""
     count, lag, sticky = draw(st.integers(2, 8)), draw(st.integers(0, 4)), draw(st.booleans())
     history = replicas_history(draw(CHANCE), count, 3, lag=lag, sticky=sticky)
-    return [replace(one, version=None) for one in history.operations]
+    return [replace(operation, version=None) for operation in history.operations]
 
 
 def recorded_histories(histories):

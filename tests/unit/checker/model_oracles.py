@@ -1,6 +1,8 @@
-"""Each model by its definition: try every order, every visible set, every choice of the unknown writes.
+"""These oracles decide each consistency model by brute force, directly from its definition.
 
-Exponential, for small histories, and as different from app.checker as it can be: it shares no rule with it.
+They try every order, every visible set and every choice of the unknown writes. That takes exponential
+time, so they suit only small histories. They share no rule with app.checker, so that they check it
+independently.
 """
 
 import math
@@ -9,11 +11,18 @@ from itertools import chain, combinations, permutations
 
 
 def outcomes(operations):
-    """What may have happened: each unknown write did or didn't; what was refused or not answered did not."""
-    sure = [one for one in operations if one.outcome == "ok"]
-    unknown = [one for one in operations if one.op in ("write", "cas") and one.outcome == "unknown"]
+    """Yield each list of operations that may have taken effect.
+
+    An unknown write may or may not have taken effect. Refused operations and unanswered reads are left out.
+    """
+    sure = [operation for operation in operations if operation.outcome == "ok"]
+    unknown = [
+        operation
+        for operation in operations
+        if operation.op in ("write", "cas") and operation.outcome == "unknown"
+    ]
     for chosen in subsets(unknown):
-        yield [one for one in operations if one in sure or one in chosen]
+        yield [operation for operation in operations if operation in sure or operation in chosen]
 
 
 def subsets(items):
@@ -21,13 +30,16 @@ def subsets(items):
 
 
 def in_process_order(happened, one, other):
-    """An unknown write never ended for its process, so nothing comes after it."""
+    """Return whether the operation at index `one` precedes that at index `other` in the same process.
+
+    An unknown write never ended for its process, so it precedes nothing.
+    """
     a, b = happened[one], happened[other]
     return a.process == b.process and one < other and a.outcome == "ok"
 
 
 def recorded(happened, one, other):
-    """Whether the system itself put the one write before the other."""
+    """Return whether the recorded versions put the write at index `one` before that at index `other`."""
     a, b = happened[one], happened[other]
     if (a.op, b.op) != ("write", "write") or a.key != b.key:
         return False
@@ -36,7 +48,7 @@ def recorded(happened, one, other):
 
 
 def _version(happened, write):
-    """The least that the write or a read of its value was given."""
+    """Return the lowest version recorded for the write or for a read of its value."""
     same = [event for event in happened if (event.key, event.value) == (write.key, write.value)]
     return min((event.version for event in same if event.version), default=None)
 
@@ -45,7 +57,7 @@ def _version(happened, write):
 
 
 def is_linearizable(operations):
-    """The plain search of Wing & Gong (J. Parallel Distrib. Comput. 1993)."""
+    """Decide linearizability by the plain search of Wing & Gong (J. Parallel Distrib. Comput. 1993)."""
 
     def before(happened, a, b):
         return happened[a].precedes(happened[b])
@@ -63,20 +75,20 @@ def _one_order(happened, keeps):
 
 
 def explained(happened, left, before, store):
-    """Whether what is left can go on, one by one, so that each read returns what was written last."""
+    """Return whether the operations in `left` have an order in which each read returns the last write."""
     if not left:
         return True
-    for one in left:
-        if any(before(other, one) for other in left if other != one) or before(one, one):
+    for index in left:
+        if any(before(other, index) for other in left if other != index) or before(index, index):
             continue
-        event = happened[one]
+        event = happened[index]
         found = store.get(event.key)
         writes = event.op == "write" or (event.op == "cas" and event.expected == found)
-        if writes and explained(happened, left - {one}, before, {**store, event.key: event.value}):
+        if writes and explained(happened, left - {index}, before, {**store, event.key: event.value}):
             return True
         if event.op in ("read", "miss") and (found == event.value) == (event.op == "read"):
             # taking a read when it can be taken never hurts
-            return explained(happened, left - {one}, before, store)
+            return explained(happened, left - {index}, before, store)
     return False
 
 
@@ -90,14 +102,16 @@ def is_causal(operations):
 def _is_causal(happened):
     causes = causality(happened)
     for process in {event.process for event in happened}:
-        seen = frozenset(n for n, one in enumerate(happened) if one.op == "write" or one.process == process)
+        seen = frozenset(
+            n for n, event in enumerate(happened) if event.op == "write" or event.process == process
+        )
         if not explained(happened, seen, lambda a, b: (a, b) in causes, {}):
             return False
-    return all((one, one) not in causes for one in range(len(happened)))
+    return all((index, index) not in causes for index in range(len(happened)))
 
 
 def causality(happened):
-    """The pairs of operations of which the first may be a cause of the second."""
+    """Return the pairs of indexes (a, b) for which operation a may be a cause of operation b."""
     numbers = range(len(happened))
     pairs = {
         (a, b)
@@ -107,9 +121,9 @@ def causality(happened):
     }
     for a in numbers:
         for b in numbers:
-            one, other = happened[a], happened[b]
-            same = (one.key, one.value) == (other.key, other.value)
-            if one.op == "write" and other.op == "read" and same:
+            first, second = happened[a], happened[b]
+            same = (first.key, first.value) == (second.key, second.value)
+            if first.op == "write" and second.op == "read" and same:
                 pairs.add((a, b))
     for via in numbers:
         pairs |= {(a, b) for a in numbers for b in numbers if (a, via) in pairs and (via, b) in pairs}
@@ -121,13 +135,16 @@ def causality(happened):
 
 @dataclass(frozen=True)
 class Axioms:
-    """What the order of the writes, and the set of writes that each read of a client sees, must keep."""
+    """The constraints on the order of the writes and on the set of writes that each read sees.
+
+    In the comments, vis is visibility, so is session order, and ar is arbitration (the order of the writes).
+    """
 
     monotonic_reads: bool = False  # vis; so(read, read) in vis
     monotonic_writes: bool = False  # so(write, write) in ar
     own_writes: bool = False  # so(write, read) in vis
     writes_follow_reads: bool = False  # vis; so(read, write) in ar
-    clock: bool = False  # what the clock shows to be older is so in ar, and nobody sees what is yet to begin
+    clock: bool = False  # ar respects real time, and no read sees a write that has not begun
 
 
 AXIOMS = {
@@ -141,7 +158,7 @@ AXIOMS = {
 
 
 def keeps(operations, axioms):
-    """Whether each client has a visibility and an arbitration that keep all of these."""
+    """Return whether each client has a visibility and an arbitration that satisfy all the axioms."""
     return any(
         all(_is_explained(happened, client, axioms) for client in {event.process for event in operations})
         for happened in outcomes(operations)
@@ -149,17 +166,17 @@ def keeps(operations, axioms):
 
 
 def _is_explained(happened, client, axioms):
-    def first(one, other):
+    def first(write, other):
         return (
-            recorded(happened, happened.index(one), happened.index(other))
-            or (axioms.clock and by_clock(happened, one, other))
-            or (axioms.monotonic_writes and led(happened, "write", one, other))
-            or (axioms.writes_follow_reads and led(happened, "read", one, other))
+            recorded(happened, happened.index(write), happened.index(other))
+            or (axioms.clock and by_clock(happened, write, other))
+            or (axioms.monotonic_writes and led(happened, "write", write, other))
+            or (axioms.writes_follow_reads and led(happened, "read", write, other))
         )
 
     writes = [event for event in happened if event.op == "write"]
     session = [event for event in happened if event.process == client]
-    return not any(first(one, one) for one in writes) and any(
+    return not any(first(write, write) for write in writes) and any(
         _sees(session, order, axioms, frozenset())
         for order in permutations(writes)
         if not any(first(later, earlier) for earlier, later in combinations(order, 2))
@@ -167,12 +184,12 @@ def _is_explained(happened, client, axioms):
 
 
 def by_clock(happened, one, other):
-    """Whether the write had ended, or had been read, before the other began."""
+    """Return whether the write `one` had ended, or had been read, before `other` began."""
     return any(event.ended_ns < other.invoked_ns for event in happened if event.value == one.value)
 
 
 def led(happened, by, one, other):
-    """Whether the writer of the other had written the one before, or had read it, and so seen it."""
+    """Return whether the process of `other` had earlier written or read (as `by` says) the value of `one`."""
     place = happened.index(other)
     return any(
         event.op == by and in_process_order(happened, number, place)
@@ -182,15 +199,15 @@ def led(happened, by, one, other):
 
 
 def _sees(session, order, axioms, must):
-    """Whether each read of the session can see writes of which the last in this order is what it returned."""
+    """Return whether each read of the session can see a set of writes whose last is the one it returned."""
     if not session:
         return True
     step, *rest = session
     if step.op == "write":
         own = {step} if axioms.own_writes and step.outcome == "ok" else set()
         return _sees(rest, order, axioms, must | own)
-    there = [write for write in order if not axioms.clock or write.invoked_ns <= step.ended_ns]
-    for visible in subsets(there):
+    candidates = [write for write in order if not axioms.clock or write.invoked_ns <= step.ended_ns]
+    for visible in subsets(candidates):
         returned = visible[-1].value if visible else None
         if must <= set(visible) and returned == step.value:
             kept = must | set(visible) if axioms.monotonic_reads else must
@@ -206,11 +223,11 @@ def _is_impossible(read, operations):
     )
 
 
-# --- the end --------------------------------------------------------------------------------------------
+# --- eventual convergence -------------------------------------------------------------------------------
 
 
 def late_reads(operations, quiet_s):
-    """The last read of each process: those after the quiet time, and the others."""
+    """Return the last read of each process in two lists: those after the quiet period, and the others."""
     reads = [event for event in operations if event.op == "read" and event.outcome == "ok"]
     ends = [read for n, read in enumerate(reads) if all(r.process != read.process for r in reads[n + 1 :])]
     changes = [-math.inf]
@@ -225,6 +242,7 @@ def late_reads(operations, quiet_s):
 
 
 def convergence(operations, quiet_s):
+    """Return the verdict on eventual convergence: "held", "violated" or "undecided"."""
     reads = [event for event in operations if event.op == "read" and event.outcome == "ok"]
     late, early = late_reads(operations, quiet_s)
     if any(_is_impossible(read, operations) for read in reads) or len({end.value for end in late}) > 1:

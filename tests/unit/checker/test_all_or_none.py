@@ -1,4 +1,4 @@
-"""A transaction is everywhere or nowhere: what convicts, and what leaves it open."""
+"""These tests check the verdict on atomicity: a transaction is at all of its participants or at none."""
 
 import pytest
 
@@ -10,7 +10,7 @@ COMMITTED, ABORTED, LOST = (write("user", "paid", 0, 10, end, "t") for end in ("
 
 
 def ends(*values):
-    """What each participant has at the end; "?" is no answer."""
+    """Return the final read of each participant. The value "?" means that it did not answer."""
     given = [(value, "ok") if value != "?" else (None, "unknown") for value in values]
     return [read(f"bank-{number}", value, 20, 21, end, "t") for number, (value, end) in enumerate(given, 1)]
 
@@ -35,12 +35,12 @@ def ends(*values):
         ([], "in doubt", "nothing was recorded"),
     ],
 )
-def test_a_transaction_is_everywhere_or_nowhere_as_its_user_was_told(operations, outcome, said):
+def test_transaction_is_at_all_participants_or_none_as_reported(operations, outcome, said):
     verdict = judge_all_or_none(History.of(operations))
     assert verdict.outcome == outcome
     assert said in verdict.sentence
 
 
-def test_only_what_a_participant_says_last_counts():
+def test_only_the_last_read_of_a_participant_counts():
     early = read("bank-2", None, 11, 12, key="t")
     assert judge_all_or_none(History.of([COMMITTED, early, *ends("paid", "paid")])).outcome == "held"

@@ -1,4 +1,4 @@
-"""python -m app.checker: a verdict on any history file, however it was saved, and a demo's status."""
+"""These tests check the output and the exit status of `python -m app.checker`, for any file encoding."""
 
 import io
 import itertools
@@ -22,6 +22,7 @@ STALE = History.of([*WRITTEN, read("client-2", "v1", 4, 5)])
 
 
 def judged(text, folder, *options):
+    """Write `text` to a history file, run the checker on it, and return the exit status."""
     path = folder / "history.jsonl"
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     return __main__.main([str(path), *options])
@@ -36,7 +37,7 @@ def judged(text, folder, *options):
     ],
     ids=["held", "violated", "nothing"],
 )
-def test_the_first_and_the_last_line_are_the_verdict_and_the_status_is_that_of_a_demo(
+def test_verdict_is_printed_first_and_last_and_sets_the_exit_status(
     history, status, verdict, tmp_path, capsys
 ):
     assert judged("\n".join(history.lines()), tmp_path) == status
@@ -65,9 +66,7 @@ def test_only_the_easy_demo_of_release_10_1_may_read_an_unwritten_value(change, 
 
 
 @pytest.mark.parametrize("on_a_terminal", [False, True])
-def test_the_verdict_does_not_wait_for_the_models_and_these_not_for_ever(
-    on_a_terminal, tmp_path, monkeypatch
-):
+def test_verdict_is_printed_before_the_models_which_have_a_time_limit(on_a_terminal, tmp_path, monkeypatch):
     screen, seen = io.BytesIO(), list[bytes]()
 
     def never(_):
@@ -85,7 +84,7 @@ def test_the_verdict_does_not_wait_for_the_models_and_these_not_for_ever(
     assert models == undecided + [first] * (not on_a_terminal)
 
 
-def test_who_has_heard_enough_may_interrupt_it(tmp_path, monkeypatch):
+def test_keyboard_interrupt_exits_with_status_130(tmp_path, monkeypatch):
     monkeypatch.setattr(__main__, "judged", MagicMock(side_effect=KeyboardInterrupt))
     assert judged("\n".join(HELD.lines()), tmp_path) == 130
 
@@ -104,22 +103,22 @@ def test_a_closed_pipe_causes_no_traceback(history, tmp_path):
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"])
 @pytest.mark.parametrize("line_end", ["\n", "\r\n"])
-def test_a_history_is_read_however_windows_has_saved_it(encoding, line_end, tmp_path):
+def test_windows_encodings_and_line_endings_are_accepted(encoding, line_end, tmp_path):
     assert judged(line_end.join(HELD.lines()).encode(encoding), tmp_path) == 0
 
 
 def test_the_order_of_the_lines_changes_nothing(tmp_path, capsys):
-    """Two reads begin in one tick of the clock: which came first only the other models have to know."""
+    """Two reads begin in the same clock tick. Only the other models need to know which came first."""
     tied = [WRITTEN[0], read("client-2", "v1", 5, 9), read("client-2", "v1", 5, 5)]
-    said = set()
+    outputs = set()
     for order in itertools.permutations(tied):
         assert judged("\n".join(operation.to_json() for operation in order), tmp_path) == 0
-        said.add(capsys.readouterr().out)
-    assert len(said) == 1
+        outputs.add(capsys.readouterr().out)
+    assert len(outputs) == 1
 
 
 @pytest.mark.parametrize("text", [b"\xe9", b"[1]", b"{}"])
-def test_what_cant_be_read_is_one_line_and_status_2(text, tmp_path, capsys):
+def test_unreadable_input_prints_one_line_and_exits_with_status_2(text, tmp_path, capsys):
     assert judged(text, tmp_path) == 2
     printed = capsys.readouterr()
     assert printed.out == ""
@@ -127,6 +126,6 @@ def test_what_cant_be_read_is_one_line_and_status_2(text, tmp_path, capsys):
     assert printed.err.count("\n") == 1
 
 
-def test_a_file_that_is_not_there_is_named(tmp_path, capsys):
+def test_missing_file_is_named_in_the_error(tmp_path, capsys):
     assert __main__.main([str(tmp_path / "none.jsonl")]) == 2
     assert "none.jsonl: No such file" in capsys.readouterr().err

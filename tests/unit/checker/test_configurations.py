@@ -1,4 +1,4 @@
-"""Registers whose values come again or are compared, beside a search of every order."""
+"""These tests compare the checker with a brute-force search, for repeated values and compare-and-set."""
 
 import os
 import random
@@ -16,7 +16,7 @@ from tests.unit.checker.model_oracles import is_linearizable
 
 
 def recorded(chance, size, clients=8, values=3, doubt=0.2):
-    """What clients of a real register saw, each operation at its moment."""
+    """Return a history of a correct register, in which each operation takes effect at one instant."""
     value, operations = None, []
     for moment in range(0, 10 * size, 10):
         process = f"client-{moment // 10 % clients}"
@@ -34,13 +34,13 @@ def recorded(chance, size, clients=8, values=3, doubt=0.2):
             new = value
         elif op != "miss" and happens:
             value = new
-        one = write(process, new, began / 1000, ended / 1000, outcome, op=op)
-        operations.append(replace(one, expected=expected))
+        operation = write(process, new, began / 1000, ended / 1000, outcome, op=op)
+        operations.append(replace(operation, expected=expected))
     return operations
 
 
 def spoiled(chance, operations):
-    """One of them found something else."""
+    """Return the operations with the value of one of them replaced at random."""
     place = chance.randrange(len(operations))
     return [
         *operations[:place],
@@ -50,17 +50,27 @@ def spoiled(chance, operations):
 
 
 def nothing_else_wrote(what, guilty, operations):
-    """Whoever else wrote what it found came later, or was overwritten by one of the guilty."""
+    """Assert that no write outside the witness `guilty` explains the result of the operation `what`.
+
+    Each such write must have begun later, or have been overwritten by a write in the witness.
+    """
     for other in operations:
         value = what.expected if what.op == "cas" else what.value
-        brings = other.op in ("write", "cas") and other.outcome != "refused" and other.value != other.expected
-        if brings and other not in guilty and (other.value == value) == (what.op != "miss"):
-            over = [one for one in guilty if one.op in ("write", "cas") and other.precedes(one)]
-            assert what.precedes(other) or any(one.precedes(what) for one in over)
+        writes_a_value = (
+            other.op in ("write", "cas") and other.outcome != "refused" and other.value != other.expected
+        )
+        if writes_a_value and other not in guilty and (other.value == value) == (what.op != "miss"):
+            overwriting = [
+                operation
+                for operation in guilty
+                if operation.op in ("write", "cas") and other.precedes(operation)
+            ]
+            assert what.precedes(other) or any(operation.precedes(what) for operation in overwriting)
 
 
 def agrees_with_every_order(seeds):
-    convicted = 0
+    """Compare the checker with the brute-force search for each seed, and return the number of violations."""
+    violations = 0
     for seed in seeds:
         chance = random.Random(seed)
         operations = recorded(chance, chance.randint(2, 8))
@@ -69,26 +79,29 @@ def agrees_with_every_order(seeds):
             verdict = check_register(history)
             assert verdict.outcome == ("held" if is_linearizable(history) else "violated"), seed
             if verdict.outcome == "violated":
-                convicted += 1
+                violations += 1
                 assert not is_linearizable(verdict.witness)
-                for one in verdict.witness:
-                    if one.op in ("read", "miss") and verdict.sentence.startswith("no order"):
-                        nothing_else_wrote(one, verdict.witness, history)
-    return convicted
+                for operation in verdict.witness:
+                    if operation.op in ("read", "miss") and verdict.sentence.startswith("no order"):
+                        nothing_else_wrote(operation, verdict.witness, history)
+    return violations
 
 
-def test_the_verdict_is_that_of_every_order_tried_and_the_few_that_are_named_have_none():
+def test_verdict_matches_brute_force_and_witness_is_not_linearizable():
     assert agrees_with_every_order(range(400)) > 50
 
 
 @pytest.mark.whole
-def test_so_it_is_in_fifty_thousand():
+def test_verdict_matches_brute_force_on_fifty_thousand_histories():
     assert agrees_with_every_order(range(400, 25_400)) > 5_000
 
 
 @pytest.mark.skipif("ETCD_HISTORIES" not in os.environ, reason="ETCD_HISTORIES names no folder of histories")
-def test_what_jepsen_recorded_of_etcd_has_the_known_answers_and_the_few_that_are_named_have_no_order():
-    """Porcupine's test_data/jepsen, with an answers.txt of lines such as "etcd_000.log not linearizable"."""
+def test_jepsen_etcd_histories_get_their_known_verdicts():
+    """The folder is Porcupine's test_data/jepsen, plus a file answers.txt.
+
+    That file has lines such as "etcd_000.log not linearizable".
+    """
     folder = Path(os.environ["ETCD_HISTORIES"])
     answers = dict(line.split(" ", 1) for line in (folder / "answers.txt").read_text().splitlines())
     assert answers
@@ -98,10 +111,10 @@ def test_what_jepsen_recorded_of_etcd_has_the_known_answers_and_the_few_that_are
         assert verdict.outcome == "held" or not is_linearizable(verdict.witness), name
 
 
-def test_thousands_of_operations_are_decided_and_a_stale_read_among_them_is_told_with_its_reason():
+def test_stale_read_among_thousands_of_operations_is_explained():
     operations = recorded(random.Random(1), 4000, doubt=0.01)
     assert check_register(operations).outcome == "held"
-    end = max(one.returned_ns for one in operations) / SECOND
+    end = max(operation.returned_ns for operation in operations) / SECOND
     last = [
         write("x", "old", end + 1, end + 2),
         write("x", "new", end + 3, end + 4),
@@ -115,12 +128,12 @@ def test_thousands_of_operations_are_decided_and_a_stale_read_among_them_is_told
     )
 
 
-def test_what_takes_too_long_is_in_doubt():
+def test_search_that_takes_too_long_is_in_doubt():
     history = History.of(recorded(random.Random(2), 100))
     assert check_registers(history, lambda steps: steps > 10).outcome == "in doubt"
 
 
-def test_the_other_models_need_new_values():
+def test_other_models_require_unique_values():
     for again in (write("c", 1, 3, 4), replace(write("c", 2, 3, 4, op="cas"), expected=1)):
         with pytest.raises(HistoryError, match="values"):
             judge_all(History.of([write("c", 1, 1, 2), again]))

@@ -1,4 +1,4 @@
-"""What a primary and its backup promise: kept, broken, and never looked at."""
+"""These tests check the verdict on the durability that a primary and its backup promise."""
 
 import random
 
@@ -11,10 +11,12 @@ from tests.unit.checker.making import read, write
 
 
 def submitted(value, at, outcome="ok", key="job-1"):
+    """Return a client's submission of a job, which takes one second."""
     return write("client-1", value, at, at + 1, outcome, key)
 
 
 def found(value, at, key="job-1", process="node-2"):
+    """Return a node's read of a job, which takes one second."""
     return read(process, value, at, at + 1, key=key)
 
 
@@ -22,7 +24,7 @@ def verdict_on(*operations):
     return durable(History.of(operations))
 
 
-def test_what_was_acknowledged_and_is_found_is_durable():
+def test_acknowledged_jobs_that_are_read_back_are_durable():
     first, second = (
         (submitted("a", 2), found("a", 4)),
         (submitted("b", 5, key="job-2"), found("b", 7, "job-2")),
@@ -82,23 +84,26 @@ def test_a_retry_explains_only_reads_that_follow_it(outcome):
 
 
 def of_one_transaction(draw, lie=False):
-    """Answers of a store that is right, one after the other; or of one that lies once, and it is seen."""
-    told, is_stored = [], False
+    """Return a random sequence of correct responses about one transaction, ending with a read.
+
+    With `lie`, the last submission gets a wrong response, which the final read reveals.
+    """
+    operations, is_stored = [], False
     for at in range(0, 12, 2):
-        ends = draw.random() < 0.4
+        commits = draw.random() < 0.4
         if draw.random() < 0.3:
-            told.append(found("a" if is_stored else None, at))
+            operations.append(found("a" if is_stored else None, at))
             continue
-        is_stored = is_stored or ends
-        told.append(
+        is_stored = is_stored or commits
+        operations.append(
             submitted("a", at, "unknown" if draw.random() < 0.2 else ("ok" if is_stored else "refused"))
         )
     if lie:
-        told.append(submitted("a", 12, "refused" if is_stored else "ok"))
-    return [*told, found("a" if is_stored else None, 14)]
+        operations.append(submitted("a", 12, "refused" if is_stored else "ok"))
+    return [*operations, found("a" if is_stored else None, 14)]
 
 
-def test_a_lie_is_noticed_whatever_was_told_before_it_and_the_truth_is_believed():
+def test_wrong_response_is_a_violation_after_any_correct_responses():
     draw = random.Random(1)
     for _ in range(300):
         assert verdict_on(*of_one_transaction(draw)).outcome == "held"

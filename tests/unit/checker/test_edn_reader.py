@@ -1,4 +1,4 @@
-"""The EDN reader is compared with the edn-format package, and refuses what is not EDN."""
+"""These tests compare the EDN reader with the edn-format package, and check that it rejects invalid EDN."""
 
 import math
 import random
@@ -87,7 +87,7 @@ def test_generated_texts_are_read_as_edn_format_reads_them():
         ("[1.0E10 2M 1/3]", (1e10, Decimal(2), Fraction(1, 3))),
     ],
 )
-def test_what_clojure_prints_is_read(text, expected):
+def test_forms_printed_by_clojure_are_read(text, expected):
     assert values(text) == [expected]
 
 

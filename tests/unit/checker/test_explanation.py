@@ -42,7 +42,10 @@ def expected_explanation(operations):
             if other is not last and not last.precedes(other)
         ]
 
-    completed = sorted((done for done in operations if done.outcome == "ok"), key=lambda done: done.ended_ns)
+    completed = sorted(
+        (operation for operation in operations if operation.outcome == "ok"),
+        key=lambda operation: operation.ended_ns,
+    )
     first = next(last for last in completed if not is_linearizable([*others_until(last), last]))
     reads = [replace(first, op="read", value=value, expected=None) for value in [None, *range(7)]]
     return first, {probe.value for probe in reads if is_linearizable([*others_until(first), probe])}

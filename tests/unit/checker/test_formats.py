@@ -1,4 +1,4 @@
-"""Files as Jepsen, Maelstrom and Porcupine write them."""
+"""These tests check that the checker reads the history formats of Jepsen, Maelstrom and Porcupine."""
 
 import json
 import time
@@ -18,12 +18,14 @@ STEPS = [
     (1, "info", "write", "[8 1]"), (2, "invoke", "cas", "[7 [9 1]]"), (2, "fail", "cas", "[7 [9 1]]"),
     (2, "invoke", "read", "[7 nil]"), (2, "ok", "read", "[7 1]"),
 ]  # fmt: skip
-KEYWORD = [(f":{who}" if who == "nemesis" else who, kind, f, value) for who, kind, f, value in STEPS]
-EDN = [
-    f"{{:type :{kind}, :f :{f}, :value {value}, :process {who}, :time {n * 1_000_000}, :index {n}}}"
-    for n, (who, kind, f, value) in enumerate(KEYWORD)
+KEYWORD = [
+    (f":{process}" if process == "nemesis" else process, kind, f, value) for process, kind, f, value in STEPS
 ]
-LINES = [f"{who}\t:{kind}\t:{f}\t{value}" for who, kind, f, value in KEYWORD]
+EDN = [
+    f"{{:type :{kind}, :f :{f}, :value {value}, :process {process}, :time {n * 1_000_000}, :index {n}}}"
+    for n, (process, kind, f, value) in enumerate(KEYWORD)
+]
+LINES = [f"{process}\t:{kind}\t:{f}\t{value}" for process, kind, f, value in KEYWORD]
 LOG = "2024-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 0] jepsen.util: "
 FILES = {
     "history.edn": EDN,
@@ -43,39 +45,45 @@ FILES["a field a line"] = FILES["in one array"][0].replace(', "', ',|"').split("
 
 
 @pytest.mark.parametrize("lines", FILES.values(), ids=FILES)
-def test_a_run_s_files_tell_the_same_whichever_is_taken(lines):
-    whose, history = read_any("\n".join(lines))
-    assert "Jepsen's" in whose
+def test_every_format_of_a_run_gives_the_same_history(lines):
+    format_name, history = read_any("\n".join(lines))
+    assert "Jepsen's" in format_name
     assert [fault.op for fault in history.faults] == ["start-partition"]
-    told = [
-        (one.process, one.op, one.key, one.value, one.expected, one.outcome) for one in history.operations
+    operations = [
+        (
+            operation.process,
+            operation.op,
+            operation.key,
+            operation.value,
+            operation.expected,
+            operation.outcome,
+        )
+        for operation in history.operations
     ]
-    assert told == [
+    assert operations == [
         ("process 0", "write", "7", 1, None, "ok"), ("process 1", "read", "7", 1, None, "ok"),
         ("process 0", "cas", "7", 2, 1, "ok"), ("process 1", "write", "8", 1, None, "unknown"),
         ("process 2", "cas", "7", 1, 9, "refused"), ("process 2", "read", "7", 1, None, "ok"),
     ]  # fmt: skip
     verdict = check_registers(history)
     assert verdict.outcome == "violated"
-    assert {one.op for one in verdict.witness} == {"cas", "read"}
+    assert {operation.op for operation in verdict.witness} == {"cas", "read"}
 
 
 @pytest.mark.parametrize(("prefix", "outcome"), [("INFO  jepsen.util - ", "violated"), ("", "held")])
 @pytest.mark.parametrize("second", [":read nil", ":cas [1 2]"])
-def test_porcupine_counts_a_read_of_nil_and_what_compared_in_vain_and_knossos_neither(
-    prefix, outcome, second
-):
+def test_nil_read_and_failed_cas_count_for_porcupine_but_not_knossos(prefix, outcome, second):
     ends = ":fail" if "cas" in second else ":ok"
     lines = ["0 :invoke :write 1", "0 :ok :write 1", f"0 :invoke {second}", f"0 {ends} {second}"]
     _, history = read_any("\n".join(prefix + line for line in lines))
     assert check_registers(history).outcome == outcome
 
 
-def test_the_command_says_whose_format_it_is_and_why_the_models_are_not_asked(tmp_path, capsys):
+def test_command_names_the_format_and_says_why_models_are_skipped(tmp_path, capsys):
     (tmp_path / "history.edn").write_text("\n".join(EDN), encoding="utf-8")
     assert __main__.main([str(tmp_path / "history.edn")]) == 1
-    whose, checked, witness, models, verdict = capsys.readouterr().out.splitlines()
-    assert whose.startswith("FORMAT operations as Jepsen's")
+    format_line, checked, witness, models, verdict = capsys.readouterr().out.splitlines()
+    assert format_line.startswith("FORMAT operations as Jepsen's")
     assert checked == "CHECKED 5 operations on 2 keys; 2 left out (failed operation: 1; fault entry: 1)"
     assert witness == "WITNESS the operations invoked on lines 6, 12"
     assert verdict.startswith('VERDICT violated: "7": no order explains these 2 operations')

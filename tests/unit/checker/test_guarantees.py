@@ -1,4 +1,4 @@
-"""What replicas of a configuration promise: kept, broken, and impossible to tell."""
+"""These tests check the verdicts on replicas of a configuration: monotonic reads and convergence."""
 
 from dataclasses import replace
 
@@ -13,10 +13,12 @@ OLD, NEW = (1, "a"), (2, "b")
 
 
 def seen(process, value, at, version=None):
+    """Return an instantaneous read of the key "chunk_size"."""
     return read(process, value, at, at, key="chunk_size", version=version)
 
 
 def published(process, value, at, outcome="ok"):
+    """Return a write of the key "chunk_size", which takes one second."""
     return write(process, value, at, at + 1, outcome, key="chunk_size")
 
 
@@ -38,7 +40,7 @@ READS = {
 
 
 @pytest.mark.parametrize(("operations", "outcome", "said"), READS.values(), ids=READS)
-def test_the_verdict_on_reads_that_go(operations, outcome, said):
+def test_monotonic_reads_verdict(operations, outcome, said):
     verdict = monotonic_reads(History.of(operations))
     assert verdict.outcome == outcome
     assert said in verdict.sentence
@@ -75,16 +77,20 @@ ENDS = {
 
 
 @pytest.mark.parametrize(("operations", "outcome", "said"), ENDS.values(), ids=ENDS)
-def test_the_verdict_on_replicas_that_end(operations, outcome, said):
+def test_convergence_verdict(operations, outcome, said):
     verdict = converged(History.of(operations))
     assert verdict.outcome == outcome
     assert said in verdict.sentence
 
 
-def test_an_update_that_another_has_undone_is_lost_whatever_was_written_since():
+def test_undone_update_is_a_violation_despite_later_writes():
     first, lost, last = (replace(published("p1", n, 2 * n), version=(2 * n, "")) for n in (1, 2, 5))
-    there, back, end = seen("r1", 2, 6, (4, "")), seen("r1", 1, 7, (6, "")), seen("r1", 5, 12, (10, ""))
-    assert judge_copies(History.of([first, lost, there, last, end])).outcome == "held"
-    verdict = judge_copies(History.of([first, lost, there, back, last, end]))
-    assert verdict.witness == (lost, back)
+    new_read, old_read, end = (
+        seen("r1", 2, 6, (4, "")),
+        seen("r1", 1, 7, (6, "")),
+        seen("r1", 5, 12, (10, "")),
+    )
+    assert judge_copies(History.of([first, lost, new_read, last, end])).outcome == "held"
+    verdict = judge_copies(History.of([first, lost, new_read, old_read, last, end]))
+    assert verdict.witness == (lost, old_read)
     assert verdict.sentence.endswith("= 2 was published, yet r1 read 1 at 5.000 s: an older value is back")

@@ -1,4 +1,4 @@
-"""Recording a history, writing it down, and reading it back, well-formed or not."""
+"""These tests check how a history is recorded, written and read back, and how bad lines are rejected."""
 
 import io
 import json
@@ -20,7 +20,7 @@ FAULTS = st.builds(
 
 
 def recorder(sink=None):
-    """A recorder whose clock shows 1, 2, 3, ..."""
+    """Return a recorder whose clock shows 1, 2, 3, ..."""
     ticks = count(1)
     return Recorder(sink, clock=lambda: next(ticks))
 
@@ -32,7 +32,7 @@ def test_a_history_survives_being_written_and_read(operations, faults):
 
 
 @given(st.text(), st.text(), st.text() | st.integers() | st.none(), st.tuples(st.integers(), st.text()))
-def test_any_names_values_and_versions_survive_too(process, key, value, version):
+def test_arbitrary_names_values_and_versions_survive_a_round_trip(process, key, value, version):
     operation = Operation(f"p-{process}", "read", key, value, 1, 2, "ok", version, (key[:100],))
     assert from_json(operation.to_json()) == operation
     assert "\n" not in operation.to_json()
@@ -80,7 +80,7 @@ GOOD = json.loads(write("client-1", "v1", 0, 1).to_json())
         (json.dumps({**GOOD, "process": "p" * 101}), '"process" may have 100 letters'),
     ],
 )
-def test_a_bad_line_is_named_with_what_is_wrong_with_it(line, complaint):
+def test_error_names_the_bad_line_and_its_problem(line, complaint):
     with pytest.raises(HistoryError) as caught:
         read_history([write("client-1", "v1", 0, 1).to_json(), "\n", line])
     assert str(caught.value).startswith("line 3: ")
@@ -98,29 +98,29 @@ def test_a_bad_line_is_named_with_what_is_wrong_with_it(line, complaint):
     ],
     ids=["a whole history", "a version", "a name", "a field"],
 )
-def test_what_is_quoted_back_is_short(line):
+def test_error_message_stays_short_for_long_input(line):
     with pytest.raises(HistoryError) as caught:
         read_history([line])
     assert len(str(caught.value)) < 150
 
 
-def test_nobody_but_the_nemesis_is_called_nemesis():
+def test_process_name_nemesis_is_reserved():
     with pytest.raises(HistoryError, match="nemesis"):
         recorder().invoke("nemesis", "write", "x", "v1")
 
 
-def test_each_ending_is_recorded_with_its_moments():
-    notes = recorder()
-    notes.invoke("client-1", "write", "x", "v1").ok(version=(1, "client-1"))
-    notes.invoke("client-2", "read", "x").ok("v1", (1, "client-1"))
-    notes.invoke("client-1", "write", "x", "v2").refused()
+def test_each_outcome_is_recorded_with_its_times():
+    recording = recorder()
+    recording.invoke("client-1", "write", "x", "v1").ok(version=(1, "client-1"))
+    recording.invoke("client-2", "read", "x").ok("v1", (1, "client-1"))
+    recording.invoke("client-1", "write", "x", "v2").refused()
     answered_by = ["host-1"]
-    doubtful = notes.invoke("client-1", "write", "x", "v3", answered_by)
+    doubtful = recording.invoke("client-1", "write", "x", "v3", answered_by)
     answered_by.append("host-3")
     doubtful.unknown()
-    notes.observe("replica-1", "x", "v1")
-    notes.fault("cut", "replica-1")
-    assert notes.history() == History(
+    recording.observe("replica-1", "x", "v1")
+    recording.fault("cut", "replica-1")
+    assert recording.history() == History(
         (
             Operation("client-1", "write", "x", "v1", 1, 2, "ok", (1, "client-1")),
             Operation("client-2", "read", "x", "v1", 3, 4, "ok", (1, "client-1")),
@@ -134,40 +134,42 @@ def test_each_ending_is_recorded_with_its_moments():
 
 @pytest.mark.parametrize("second", ["ok", "refused", "unknown"])
 def test_an_operation_ends_exactly_once(second):
-    notes = recorder()
-    pending = notes.invoke("client-1", "write", "x", "v1")
+    recording = recorder()
+    pending = recording.invoke("client-1", "write", "x", "v1")
     pending.refused()
     with pytest.raises(RuntimeError, match="the write of client-1 has already ended"):
         getattr(pending, second)()
-    assert [operation.outcome for operation in notes.history().operations] == ["refused"]
+    assert [operation.outcome for operation in recording.history().operations] == ["refused"]
 
 
-def test_what_is_still_pending_is_unknown_and_may_end_later():
-    notes = recorder()
-    pending = notes.invoke("client-1", "write", "x", "v1")
-    assert notes.history().operations == (Operation("client-1", "write", "x", "v1", 1, None, "unknown"),)
+def test_pending_operation_is_unknown_and_may_end_later():
+    recording = recorder()
+    pending = recording.invoke("client-1", "write", "x", "v1")
+    assert recording.history().operations == (Operation("client-1", "write", "x", "v1", 1, None, "unknown"),)
     pending.ok()
-    assert notes.history().operations == (Operation("client-1", "write", "x", "v1", 1, 2, "ok"),)
+    assert recording.history().operations == (Operation("client-1", "write", "x", "v1", 1, 2, "ok"),)
 
 
-def test_every_finished_operation_is_in_the_sink_at_once_and_pending_ones_at_the_close():
+def test_sink_gets_finished_operations_at_once_and_pending_ones_on_close():
     sink = io.StringIO()
-    notes = recorder(sink)
-    notes.invoke("client-1", "write", "x", "v1")
+    recording = recorder(sink)
+    recording.invoke("client-1", "write", "x", "v1")
     assert sink.getvalue() == ""
-    notes.invoke("client-2", "read", "x").ok()
-    notes.fault("crash", "replica-3")
+    recording.invoke("client-2", "read", "x").ok()
+    recording.fault("crash", "replica-3")
     assert len(sink.getvalue().splitlines()) == 2
-    notes.close()
-    notes.close()
-    assert read_history(sink.getvalue().splitlines()) == notes.history()
-    assert [operation.returned_ns for operation in notes.history().operations] == [None, 3]
+    recording.close()
+    recording.close()
+    assert read_history(sink.getvalue().splitlines()) == recording.history()
+    assert [operation.returned_ns for operation in recording.history().operations] == [None, 3]
 
 
 def test_histories_of_several_processes_merge_in_the_order_of_invocation():
-    one = History.of([write("client-1", "v1", 0, 1), write("client-1", "v2", 4, 5), FaultEvent("cut", 1, 9)])
-    other = History.of([read("client-2", "v1", 2, 3), FaultEvent("heal", 1, 3)])
-    merged = History.merged([one, other])
+    first = History.of(
+        [write("client-1", "v1", 0, 1), write("client-1", "v2", 4, 5), FaultEvent("cut", 1, 9)]
+    )
+    second = History.of([read("client-2", "v1", 2, 3), FaultEvent("heal", 1, 3)])
+    merged = History.merged([first, second])
     assert [operation.process for operation in merged.operations] == ["client-1", "client-2", "client-1"]
     assert [fault.op for fault in merged.faults] == ["heal", "cut"]
     assert merged.start_ns == 0

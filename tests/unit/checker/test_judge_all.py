@@ -1,4 +1,4 @@
-"""All guarantees of one history: what a table and a timeline are told, and how long it takes."""
+"""These tests check `judge_all`: its findings for all guarantees of a history, and its search budget."""
 
 import json
 import random
@@ -24,16 +24,18 @@ ONLY_A_SEARCH_REFUTES_IT = """
 """
 
 
-def test_nothing_recorded_says_nothing_of_every_guarantee():
+def test_empty_history_leaves_every_guarantee_undecided():
     found = judge_all(History())
     assert tuple(found) == GUARANTEES
     assert {finding.verdict for finding in found.values()} == {"undecided"}
     assert found["linearizable"] == Finding("undecided", 0, "nothing happened")
 
 
-def test_what_nobody_was_asked_of_is_undecided():
+def test_guarantee_without_relevant_operations_is_undecided():
     found = judge_all(figure("P1: W(a)  W(b)"))
-    undecided = {guarantee: one.sentence for guarantee, one in found.items() if one.verdict == "undecided"}
+    undecided = {
+        guarantee: finding.sentence for guarantee, finding in found.items() if finding.verdict == "undecided"
+    }
     assert undecided == {
         "eventually convergent": "nobody read",
         "monotonic reads": "no process read a key twice",
@@ -43,9 +45,9 @@ def test_what_nobody_was_asked_of_is_undecided():
     }
 
 
-def test_held_says_of_how_many_operations():
+def test_finding_counts_the_relevant_operations():
     found = judge_all(figure("P1: W(a)1  R(a)1  W(b)2  R(b)2  R(b)2"))
-    assert {guarantee: one.operations for guarantee, one in found.items()} == {
+    assert {guarantee: finding.operations for guarantee, finding in found.items()} == {
         "linearizable": 5,
         "sequential": 5,
         "real-time causal": 5,
@@ -59,7 +61,7 @@ def test_held_says_of_how_many_operations():
     assert found["monotonic reads"].sentence == "no process went back to an older value (2 operations)"
 
 
-def test_a_cell_is_json_and_names_the_guilty():
+def test_table_cell_is_json_and_includes_the_witness():
     history = figure("""
         P1: W(a)  R(-)
     """)
@@ -73,7 +75,7 @@ def test_a_cell_is_json_and_names_the_guilty():
     assert judge_all(figure("P1: W(a)  R(a)"))["causal"].cell()["witness"] is None
 
 
-def test_the_indexes_are_those_of_the_guilty_in_the_whole_history():
+def test_witness_indexes_refer_to_the_whole_history():
     history = figure("""
         P0: Wy(other)   Ry(other)
         P1:     W(a)
@@ -83,7 +85,7 @@ def test_the_indexes_are_those_of_the_guilty_in_the_whole_history():
     assert [history.operations[index].process for index in found.indexes] == ["P2", "P2"]
 
 
-def test_of_several_keys_the_guilty_one_is_named_and_the_shortest_witness_is_told():
+def test_finding_names_the_key_with_the_shortest_witness():
     history = figure("""
         P1: Wx(a)  Wx(b)           Wy(c)
         P2:               Rx(b) Rx(a)    Ry(c) Ry(-)
@@ -95,7 +97,7 @@ def test_of_several_keys_the_guilty_one_is_named_and_the_shortest_witness_is_tol
     assert judge_all(history, together=True)["causal"].sentence.startswith("P2 read ")
 
 
-def test_what_is_not_known_to_have_happened_is_not_counted():
+def test_operations_not_known_to_have_happened_are_not_counted():
     found = judge_all(
         figure("""
         P1: W(a)!  W(b)?  W(c)?
@@ -105,7 +107,7 @@ def test_what_is_not_known_to_have_happened_is_not_counted():
     assert {found[guarantee].operations for guarantee in ("linearizable", "sequential", "causal")} == {2}
 
 
-def test_of_what_is_linearizable_key_by_key_no_order_is_looked_for(monkeypatch):
+def test_linearizable_keys_need_no_search_for_a_sequential_order(monkeypatch):
     monkeypatch.setattr(guarantees, "broken", None)
     history = figure("""
         P1: Wx(1)      Ry(1)      Wx(2)
@@ -121,7 +123,7 @@ def test_keys_are_judged_together_only_if_asked():
     assert judge_all(figure(ONLY_A_SEARCH_REFUTES_IT))["sequential"].verdict == "held"
 
 
-def test_what_must_come_before_what_refutes_without_a_single_step_of_a_search():
+def test_forced_order_shows_a_violation_without_a_search():
     both_read_nothing = """
         P1: Wx(1)  Ry(-)
         P2: Wy(1)  Rx(-)
@@ -142,7 +144,7 @@ def test_a_single_key_needs_no_search():
     assert (found["linearizable"].verdict, found["sequential"].verdict) == ("violated", "held")
 
 
-def test_where_nothing_forced_refutes_it_every_order_is_tried_and_each_place_once_until_it_takes_too_long():
+def test_search_finds_a_violation_or_is_undecided_when_out_of_budget():
     found = judge_all(figure(ONLY_A_SEARCH_REFUTES_IT), together=True, budget=50)
     assert (found["sequential"].verdict, len(found["sequential"].indexes)) == ("violated", 12)
     assert found["causal"].verdict == "held"
@@ -152,13 +154,13 @@ def test_where_nothing_forced_refutes_it_every_order_is_tried_and_each_place_onc
     assert given_up["causal"].verdict == "held"
 
 
-def test_who_had_nothing_to_do_with_it_is_not_among_the_guilty():
+def test_witness_omits_unrelated_processes():
     history = figure(ONLY_A_SEARCH_REFUTES_IT + "    P5: Wx(w3)  Wa(1)  Ra(1)")
     found = judge_all(history, together=True)["sequential"]
     assert {history.operations[index].process for index in found.indexes} == {"P1", "P2", "P3", "P4"}
 
 
-def test_of_a_story_too_long_to_follow_only_the_length_is_told():
+def test_long_witness_is_described_only_by_its_length():
     finding = judge_all(
         figure("""
             P1: Wy(u2)  Wx(w1)  Rz(v2)
@@ -173,17 +175,21 @@ def test_of_a_story_too_long_to_follow_only_the_length_is_told():
     assert finding.sentence == "14 operations: no single order explains what was read"
 
 
-def test_quiet_is_as_long_as_one_says_and_not_while_the_nemesis_is_at_work():
+def test_quiet_period_is_configurable_and_starts_after_the_last_fault():
     history = figure("""
         P1: W(a)
         P2:            R(a)
     """)
     healed = History.of([*history.operations, FaultEvent("heal", "P2", 22_000_000_000)])
-    for told, quiet_s, verdict in ((history, 8, "held"), (history, 9, "undecided"), (healed, 2, "undecided")):
-        assert judge_all(told, quiet_s=quiet_s)["eventually convergent"].verdict == verdict
+    for candidate, quiet_s, verdict in (
+        (history, 8, "held"),
+        (history, 9, "undecided"),
+        (healed, 2, "undecided"),
+    ):
+        assert judge_all(candidate, quiet_s=quiet_s)["eventually convergent"].verdict == verdict
 
 
-def test_who_does_two_things_at_once_needs_two_names_with_two_keys_only_if_they_are_judged_together():
+def test_process_may_overlap_operations_only_on_keys_checked_apart():
     with pytest.raises(HistoryError, match='client-1 did two things at once, with "a" and "b"'):
         judge_all(History.of([write("client-1", "a", 0, 2), write("client-1", "b", 1, 3)]))
     history = History.of([write("client-1", "a", 0, 2), write("client-1", "b", 1, 3, key="y")])
@@ -192,38 +198,38 @@ def test_who_does_two_things_at_once_needs_two_names_with_two_keys_only_if_they_
         judge_all(history, together=True)
 
 
-def test_a_client_that_gave_up_a_write_may_go_on():
+def test_client_may_continue_after_an_unknown_write():
     history = History.of([write("client-1", "a", 0, 2, "unknown"), read("client-1", None, 1, 3)])
     assert judge_all(history)["sequential"].verdict == "held"
 
 
-def test_what_one_client_did_the_clock_must_tell_apart():
-    """Or a history could be linearizable by the clock, and not sequential by what the client did."""
+def test_operations_of_one_client_must_have_distinct_times():
+    """Otherwise a history could be linearizable by its times, but not sequential by the client's order."""
     history = History.of([write("client-1", "a", 0, 1), write("client-1", "b", 1, 2)])
     with pytest.raises(HistoryError, match=r'client-1 began "b" at .* "a" ended: a finer clock'):
         judge_all(history)
 
 
 @given(st.one_of(clients_histories(), clients_histories(clock=False), replicas_histories()))
-def test_the_guilty_are_guilty_by_themselves_and_none_of_them_can_be_left_out(operations):
+def test_witness_is_a_violation_by_itself_and_is_minimal(operations):
     history = History.of(operations)
     for guarantee in ("sequential", "causal"):
         finding = judge_all(history)[guarantee]
         if finding.verdict != "violated" or re.search("nobody ever wrote|was refused", finding.sentence):
             continue
-        guilty = [history.operations[index] for index in finding.indexes]
-        assert _refutes(guilty, operations, guarantee)
-        for one in guilty:
-            assert not _refutes([other for other in guilty if other is not one], operations, guarantee)
+        witness = [history.operations[index] for index in finding.indexes]
+        assert _refutes(witness, operations, guarantee)
+        for operation in witness:
+            assert not _refutes([other for other in witness if other is not operation], operations, guarantee)
 
 
 def _refutes(part, operations, guarantee):
-    """Whether this part of the operations is a violation; what it read was written by somebody else."""
-    values = {one.value for one in part}
+    """Return whether `part` is a violation when other processes supply the writes that it lacks."""
+    values = {operation.value for operation in part}
     strangers = [
-        write(f"stranger-{n}", one.value, 0, 0)
-        for n, one in enumerate(operations)
-        if one.op == "write" and one.value in values and one not in part
+        write(f"stranger-{n}", operation.value, 0, 0)
+        for n, operation in enumerate(operations)
+        if operation.op == "write" and operation.value in values and operation not in part
     ]
     found = judge_all(History.of([*part, *strangers]))
     return found[guarantee].verdict == "violated"
@@ -239,10 +245,10 @@ def _refutes(part, operations, guarantee):
 )
 def test_many_operations_of_eight_clients_are_decided(lag, sticky, broken):
     found = judge_all(replicas_history(random.Random(7), 600, 8, lag=lag, sticky=sticky))
-    assert {guarantee for guarantee, one in found.items() if one.verdict == "violated"} == broken
+    assert {guarantee for guarantee, finding in found.items() if finding.verdict == "violated"} == broken
     assert all(len(found[guarantee].indexes) <= 4 for guarantee in broken)
 
 
-def test_trying_first_what_began_first_finds_an_order_almost_without_a_detour():
+def test_search_in_invocation_order_needs_little_backtracking():
     history = replicas_history(random.Random(7), 400, 30, lag=60, sticky=True, keys=string.ascii_letters)
     assert judge_all(history, together=True, budget=300)["sequential"].verdict == "held"

@@ -1,4 +1,4 @@
-"""The checker against the oracle, against known good and known bad histories, and what it says of each."""
+"""These tests check the linearizability checker's verdicts and explanations, also against the oracle."""
 
 import pytest
 from hypothesis import given, strategies as st
@@ -21,45 +21,49 @@ IN_ORDER = [
 
 
 def violation(*operations):
-    """The verdict on a history that must be convicted, by the checker and by the oracle."""
+    """Assert that both the checker and the oracle find a violation, and return the checker's verdict."""
     assert not is_linearizable(operations)
     verdict = check_register(operations)
     assert verdict.outcome == "violated"
     return verdict
 
 
-def test_an_unknown_write_that_was_never_answered_may_take_effect_at_any_time():
+def test_unanswered_write_may_take_effect_at_any_time():
     never_answered = write("client-3", "v4", 2, None, "unknown")
     reads = [read("client-2", "v3", 4, 5), read("client-2", "v4", 6, 7)]
     assert check_register([*IN_ORDER, never_answered, *reads]).outcome == "held"
 
 
-def test_every_judge_says_the_same_of_one_copy_and_no_more_than_is_true():
-    """Nobody has completed the write that was read."""
+def test_all_checkers_word_a_held_verdict_alike_and_accurately():
+    """The write that was read never completed, so the sentence must not say "completed"."""
     doubtful, seen = write("client-3", "v4", 2, None, "unknown"), read("client-2", "v4", 6, 7)
     history = History.of([*IN_ORDER, doubtful, seen])
-    said = [check_registers(history), judge_registers(history), judge_all(history)["linearizable"]]
-    assert {one.sentence.partition(" (")[0] for one in said} == {ONE_COPY}
+    verdicts = [check_registers(history), judge_registers(history), judge_all(history)["linearizable"]]
+    assert {verdict.sentence.partition(" (")[0] for verdict in verdicts} == {ONE_COPY}
     assert "completed" not in ONE_COPY
 
 
 @given(any_histories())
-def test_the_checker_agrees_with_a_search_of_every_order_and_its_witness_is_a_violation_by_itself(operations):
+def test_checker_matches_brute_force_and_its_witness_is_a_violation(operations):
     verdict = check_register(operations)
     assert verdict.outcome == ("held" if is_linearizable(operations) else "violated")
     assert bool(verdict.witness) == (verdict.outcome == "violated")
     if verdict.witness:
         assert len(verdict.witness) <= 4
-        reads = [one for one in verdict.witness if one.op == "read"]
-        assert verdict.sentence.count(" read ") == len(reads)  # each is told once
+        reads = [operation for operation in verdict.witness if operation.op == "read"]
+        assert verdict.sentence.count(" read ") == len(reads)  # each read is mentioned once
         assert not is_linearizable(verdict.witness)
         assert not is_linearizable([*verdict.witness, *_unseen_writes_of(verdict.witness, operations)])
 
 
 def _unseen_writes_of(witness, operations):
-    """The writes of the values in the witness, where it is only reads that tell of them."""
+    """Return the writes that are not in the witness but whose values appear in it."""
     values = {operation.value for operation in witness}
-    return [one for one in operations if one.op == "write" and one.value in values and one not in witness]
+    return [
+        operation
+        for operation in operations
+        if operation.op == "write" and operation.value in values and operation not in witness
+    ]
 
 
 def test_an_empty_history_is_in_doubt():
@@ -122,7 +126,7 @@ def test_two_readers_may_not_see_concurrent_writes_in_different_orders():
     )
 
 
-def test_of_two_writes_at_once_neither_is_called_the_older_one():
+def test_neither_of_two_concurrent_writes_is_called_older():
     writes = [write("client-1", "a", 0, 2), write("client-2", "b", 1, 3)]
     reads = [read("client-3", "a", 4, 5), read("client-3", "b", 6, 7)]
     verdict = violation(*writes, *reads)
@@ -140,7 +144,7 @@ def test_a_long_write_in_between_does_not_hide_a_stale_read():
     assert violation(first, *long, second, stale).witness == (first, second, stale)
 
 
-def test_a_refused_write_never_happened():
+def test_reading_a_refused_write_is_a_violation():
     refused = write("client-3", "v4", 2, 4, "refused")
     seen = read("client-2", "v4", 2.1, 2.2)
     verdict = violation(*IN_ORDER, refused, seen)
@@ -150,7 +154,7 @@ def test_a_refused_write_never_happened():
     )
 
 
-def test_a_value_that_nobody_wrote_is_invented():
+def test_reading_a_value_that_nobody_wrote_is_a_violation():
     invented = read("client-2", "v9", 2, 3)
     verdict = violation(*IN_ORDER, invented)
     assert verdict == Verdict(
@@ -176,7 +180,7 @@ def test_a_completed_write_makes_a_better_witness_than_a_read():
     assert violation(*IN_ORDER, under_way, new, old, stale).witness == (IN_ORDER[0], IN_ORDER[1], stale)
 
 
-def test_each_key_is_a_register_of_its_own_and_the_guilty_one_is_named():
+def test_each_key_is_a_separate_register_and_a_violation_names_it():
     elsewhere = [write("client-1", "v2", 0.5, 1, key="y"), read("client-1", "v2", 7, 8, key="y")]
     good = check_registers(History.of([*IN_ORDER, *elsewhere]))
     assert good == Verdict("held", "the answers are those of a single copy (5 operations, linearizable)")
@@ -185,7 +189,7 @@ def test_each_key_is_a_register_of_its_own_and_the_guilty_one_is_named():
     assert bad.sentence.startswith('"y": client-2 read null at 9.000 s although')
 
 
-def test_two_thousand_operations_a_tenth_of_them_unknown_are_decided():
+def test_two_thousand_operations_with_unknown_writes_are_decided():
     good = large_history(operations=2000, unknown=200)
     assert sum(operation.outcome == "unknown" for operation in good) == 200
     assert check_register(good).outcome == "held"
@@ -198,26 +202,26 @@ def test_two_thousand_operations_a_tenth_of_them_unknown_are_decided():
     assert len(verdict.witness) == 3
 
 
-# --- the end of a long history is judged as all of it -------------------------------------------------------
+# --- a truncated history gets the verdict of the whole ------------------------------------------------------
 
 
 @given(st.integers(0, 10**6), st.integers(1, 60), st.integers(1, 30), st.integers(0, 30))
-def test_what_is_left_of_a_linearizable_history_is_linearizable_however_it_goes_on(seed, size, most, later):
+def test_truncated_linearizable_history_stays_linearizable(seed, size, most, later):
     count = size + later
-    whole = sorted(large_history(count, count // 10, seed), key=lambda one: one.invoked_ns)
+    whole = sorted(large_history(count, count // 10, seed), key=lambda operation: operation.invoked_ns)
     kept = [*recent(whole[:size], most), *whole[size:]]
     assert check_register(whole).outcome == "held"
     assert check_register(kept).outcome == "held"
 
 
-def test_it_is_shorter_and_still_convicts_a_stale_read():
+def test_truncated_history_is_short_and_still_shows_a_stale_read():
     writes = [write("w", f"v-{n}", 10 * n, 10 * n + 5) for n in range(100)]
     kept = recent(writes, 10)
     assert len(kept) <= 12
     assert check_register([*kept, read("r", "v-3", 2000, 2001)]).outcome == "violated"
 
 
-def test_a_write_that_may_not_have_happened_hides_none_before_it():
-    there, doubtful = write("w", "v-1", 0, 5), write("w", "v-2", 10, 15, "unknown")
+def test_truncation_keeps_the_write_before_an_unknown_or_refused_one():
+    completed, doubtful = write("w", "v-1", 0, 5), write("w", "v-2", 10, 15, "unknown")
     refused, later = write("w", "v-3", 20, 25, "refused"), read("r", "v-1", 30, 35)
-    assert check_register([*recent([there, doubtful, refused], 1), later]).outcome == "held"
+    assert check_register([*recent([completed, doubtful, refused], 1), later]).outcome == "held"

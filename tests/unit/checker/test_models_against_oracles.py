@@ -1,4 +1,4 @@
-"""Every model against its definition, and which implies which, on small histories of any kind."""
+"""These tests check each model against its definition, and the implications between the models."""
 
 import random
 
@@ -19,16 +19,19 @@ TWO_KEYS = st.one_of(_TWO, recorded_histories(_TWO))
 
 
 def kept(operations, together=False):
-    """What is not violated; undecided is only what nobody was asked of."""
+    """Return a map from each model to whether it is not violated, and all findings.
+
+    A model may be undecided only if the history has no operation that is relevant to it.
+    """
     found = judge_all(History.of(operations), together=together, quiet_s=QUIET_S)
-    models = {name: one for name, one in found.items() if name != "eventually convergent"}
-    assert all(one.verdict != "undecided" or not one.operations for one in models.values())
-    return {name: one.verdict != "violated" for name, one in models.items()}, found
+    models = {name: finding for name, finding in found.items() if name != "eventually convergent"}
+    assert all(finding.verdict != "undecided" or not finding.operations for finding in models.values())
+    return {name: finding.verdict != "violated" for name, finding in models.items()}, found
 
 
 @given(ONE_KEY)
 def test_each_model_holds_where_its_definition_does(operations):
-    """An order for all; or for each client a visibility and an arbitration that keep the model's axioms."""
+    """A definition asks for one total order, or for a visibility and an arbitration for each client."""
     models, found = kept(operations)
     axioms = {name: oracle.keeps(operations, axioms) for name, axioms in oracle.AXIOMS.items()}
     orders = {
@@ -43,24 +46,24 @@ def test_each_model_holds_where_its_definition_does(operations):
 
 @pytest.mark.whole
 @given(TWO_KEYS)
-def test_of_several_keys_one_order_explains_all_or_one_for_each_process(operations):
+def test_sequential_and_causal_match_the_oracles_across_keys(operations):
     models, _ = kept(operations, together=True)
     assert models["sequential"] == oracle.is_sequential(operations)
     assert models["causal"] == oracle.is_causal(operations)
 
 
 @given(st.integers(0, 10**9))
-def test_linearizable_implies_sequential_and_this_causal_and_this_the_four_and_the_four_together_causal(seed):
+def test_implications_between_the_models_hold(seed):
     operations = implications.random_history(random.Random(seed))
     assert implications.counterexamples(operations) == []
     for together in (False, True):
         found = judge_all(History.of(operations), together=together, quiet_s=2.0)
-        broken = {name for name, one in found.items() if one.verdict == "violated"}
+        broken = {name for name, finding in found.items() if finding.verdict == "violated"}
         assert not broken or "linearizable" in broken, "and who is linearizable ends with a last value"
 
 
-def test_each_of_the_four_alone_is_weaker_than_the_four_together():
-    """P2 needs b before a, P1's own order is a before b: two explanations, and no single one."""
+def test_session_guarantees_checked_separately_do_not_imply_causal():
+    """P2 needs b before a, but P1 wrote a before b. Each has an explanation, but no single one fits both."""
     models = implications.kept(
         figure("""
         P1: W(a)  W(b)

@@ -1,4 +1,4 @@
-"""The figures of the textbooks, and what each is there to show."""
+"""These tests check the verdicts of the consistency models on the figures from the textbooks."""
 
 import pytest
 
@@ -8,9 +8,9 @@ from tests.unit.checker.figures import figure
 from tests.unit.checker.making import read, write
 
 BY_ALL = "linearizable, sequential, real-time causal, causal, eventually convergent"
-# What a figure shows: the drawing, what is held (perhaps more than that), and all that is violated.
+# Each entry has a drawing, some of the models that hold, and all the models that are violated.
 FIGURES = {
-    # van Steen & Tanenbaum, section 7.2: models for everybody.
+    # van Steen & Tanenbaum, section 7.2: data-centric models.
     "a register that shows every write at once keeps everything": ("""
         P1: W(a)1         W(b)2                R(b)2
         P2:        R(a)1         R(b)2         R(b)2
@@ -41,7 +41,7 @@ FIGURES = {
         P1: R(b)  W(a)
         P2: R(a)  W(b)
         """, "", BY_ALL + ", writes follow reads"),
-    # Section 7.3: what a single client is promised.
+    # Section 7.3: client-centric models.
     "where no order was recorded either value may be read first": ("""
         P1: W(a)
         P2:       W(b)
@@ -76,13 +76,13 @@ FIGURES = {
         P1: W(a)2
         P2:        W(b)1
         """, "sequential", "linearizable, real-time causal"),
-    # The end.
+    # Eventual convergence.
     "an unknown write that was read can change nothing any more": ("""
         P1: W(a)?
         P2:        R(a)         R(a)
         P3:              R(a)
         """, "eventually convergent", ""),
-    # What nobody wrote, and what nobody knows.
+    # Reads of values not yet written, refused writes and unknown writes.
     "what is written only later can be read only where no clock counts": ("""
         P1:       W(a)
         P2: R(a)
@@ -97,7 +97,7 @@ FIGURES = {
         """, "sequential, causal", ""),
 }  # fmt: skip
 
-# Who is guilty, by number from 0, and what is said of it.
+# Each entry has a drawing, the violated model, the indexes of the witness, and a part of the explanation.
 WITNESSES = {
     "a cause before its effect, by the clock": ("""
         P1: W(a)
@@ -189,7 +189,7 @@ WITNESSES = {
         'in the end P3 read "a" at 16.000 s although P2\'s write of "b" had been'),
 }  # fmt: skip
 
-# Of several keys, each may keep a model that all together do not: the model, and whether it is held together.
+# Each key may satisfy a model that the keys together violate. The verdicts here are for the keys together.
 SEVERAL_KEYS = {
     "who wants to exclude this must wait, with its read or with its write (Attiya & Welch 1994)": ("""
         P1: Wx(1)  Ry(-)
@@ -211,7 +211,7 @@ SEVERAL_KEYS = {
         """, {"sequential": "held"}),
 }  # fmt: skip
 
-# Where nobody can tell yet: the guilty, if there are any, and why.
+# Each entry has a drawing, the undecided model, the indexes of the operations involved, and the reason.
 UNDECIDED = {
     "the order of a client's writes, which nobody recorded": ("""
         P1: W(a)  W(b)
@@ -236,34 +236,35 @@ UNDECIDED = {
 
 
 def having(verdict, drawing):
-    return {model for model, one in judge_all(figure(drawing)).items() if one.verdict == verdict}
+    """Return the models that get this verdict for the drawing."""
+    return {model for model, finding in judge_all(figure(drawing)).items() if finding.verdict == verdict}
 
 
 @pytest.mark.parametrize(("drawing", "held", "violated"), FIGURES.values(), ids=FIGURES)
-def test_a_figure_shows_what_it_is_there_for(drawing, held, violated):
+def test_figure_holds_and_violates_the_expected_models(drawing, held, violated):
     assert having("violated", drawing) == set(filter(None, violated.split(", ")))
     assert having("held", drawing) >= set(filter(None, held.split(", ")))
 
 
 @pytest.mark.parametrize(("drawing", "model", "guilty", "said"), WITNESSES.values(), ids=WITNESSES)
-def test_a_violation_names_the_guilty(drawing, model, guilty, said):
-    one = judge_all(figure(drawing))[model]
-    assert (one.verdict, one.indexes) == ("violated", guilty)
-    assert said in one.sentence
+def test_violation_has_the_expected_witness_and_explanation(drawing, model, guilty, said):
+    finding = judge_all(figure(drawing))[model]
+    assert (finding.verdict, finding.indexes) == ("violated", guilty)
+    assert said in finding.sentence
 
 
 @pytest.mark.parametrize(("drawing", "verdicts"), SEVERAL_KEYS.values(), ids=SEVERAL_KEYS)
-def test_keys_may_keep_apart_what_they_break_together(drawing, verdicts):
+def test_keys_may_satisfy_a_model_separately_but_not_together(drawing, verdicts):
     apart, together = judge_all(figure(drawing)), judge_all(figure(drawing), together=True)
     assert {model: together[model].verdict for model in verdicts} == verdicts
     assert {apart[model].verdict for model in verdicts} == {"held"}
 
 
 @pytest.mark.parametrize(("drawing", "model", "guilty", "why"), UNDECIDED.values(), ids=UNDECIDED)
-def test_what_nobody_can_tell_is_undecided(drawing, model, guilty, why):
-    one = judge_all(figure(drawing))[model]
-    assert (one.verdict, one.indexes) == ("undecided", guilty)
-    assert one.sentence.startswith(why)
+def test_model_is_undecided_without_enough_evidence(drawing, model, guilty, why):
+    finding = judge_all(figure(drawing))[model]
+    assert (finding.verdict, finding.indexes) == ("undecided", guilty)
+    assert finding.sentence.startswith(why)
 
 
 @pytest.mark.parametrize(
@@ -275,7 +276,7 @@ def test_what_nobody_can_tell_is_undecided(drawing, model, guilty, why):
         ("writes follow reads", "P1: R(x1){0}  W(x2){1}"),
     ],
 )
-def test_what_comes_second_stands_second_in_the_order_of_the_writes(guarantee, drawing):
+def test_session_guarantee_requires_versions_in_session_order(guarantee, drawing):
     others = "".join(f"\nP{n}: W(x{n})" for n in (1, 2) if f"W(x{n})" not in drawing).replace("P1", "P3")
     assert guarantee in having("held", drawing.format(1, 2) + others)
     broken = having("violated", drawing.format(2, 1) + others)
@@ -285,13 +286,13 @@ def test_what_comes_second_stands_second_in_the_order_of_the_writes(guarantee, d
     }
 
 
-def test_while_a_write_is_under_way_it_is_not_quiet_though_somebody_has_read_it():
+def test_write_in_progress_leaves_convergence_undecided_even_if_read():
     slow = write("P1", "a", 0, 20)
     seen, not_seen = read("P2", "a", 2, 4), read("P3", None, 8, 10)
     assert judge_all(History.of([slow, seen, not_seen]))["eventually convergent"].verdict == "undecided"
 
 
-def test_what_nobody_wrote_breaks_every_promise():
+def test_reading_an_unwritten_value_violates_every_guarantee():
     for drawing in ("P1: W(a)  R(z)", "P1: W(a)!  R(a)"):
         assert having("violated", drawing) == set(GUARANTEES)
     assert "was refused" in judge_all(figure("P1: W(a)!  R(a)"))["sequential"].sentence

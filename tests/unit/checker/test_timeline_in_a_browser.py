@@ -1,6 +1,6 @@
-"""A history's page in a real browser: what it shows, how it is stepped through, and how fast it is drawn.
+"""These tests open a timeline page in a real browser and check its content, navigation and speed.
 
-REQUIRE_BROWSER=1, and CI, fail where others skip.
+Without a browser the tests are skipped. With REQUIRE_BROWSER=1, and in CI, they fail instead.
 """
 
 import re
@@ -32,7 +32,7 @@ FULL = History.of([write("ada", "w1", 0, 2, key="full/y"), read("bob", None, 1, 
 
 
 class Shown:
-    """A page that was opened, and what went wrong in it."""
+    """An open page, with the errors, console messages, dialogs and requests that it has caused."""
 
     def __init__(self, page):
         self.page = page
@@ -44,7 +44,7 @@ class Shown:
         page.on("request", lambda request: self.asked.append(request.url))
 
     def press(self, *keys):
-        """Press them in the chart; what is announced then."""
+        """Press the keys in the chart, and return the text that the page then announces."""
         self.page.focus("#chart")
         for key in keys:
             self.page.keyboard.press(key)
@@ -56,13 +56,14 @@ class Shown:
 
     @property
     def drawing_ms(self):
-        """When it was last drawn, since it was opened, and how long that took."""
+        """The time of the last drawing since the page was opened, and its duration, in milliseconds."""
         at, took = str(self.page.evaluate("document.documentElement.dataset.drawn")).split()
         return float(at), float(took)
 
 
 @pytest.fixture
 def opened(browser, tmp_path):
+    """Provide a function that writes a page of the given chapters and opens it in the browser."""
     with closing(browser.new_context(viewport={"width": 1280, "height": 800})) as context:
 
         def opened(*chapters):
@@ -81,11 +82,15 @@ def notes_and_full():
 
 
 def large(count=2_000):
+    """Return a history of `count` operations, with network faults on five hosts."""
     operations = [
         replace(
-            one, invoked_ns=one.invoked_ns // 100, returned_ns=(one.returned_ns or 0) // 100, version=(7, "w")
+            operation,
+            invoked_ns=operation.invoked_ns // 100,
+            returned_ns=(operation.returned_ns or 0) // 100,
+            version=(7, "w"),
         )
-        for one in large_history(count, count // 40)
+        for operation in large_history(count, count // 40)
     ]
     faults = [
         FaultEvent(op, f"host-{host}", (second * 5 + host) * SECOND + late)
@@ -96,7 +101,7 @@ def large(count=2_000):
     return History.of([*operations, *faults])
 
 
-def test_the_verdict_comes_first_and_the_guilty_are_numbered(opened):
+def test_verdict_is_shown_and_the_witness_is_numbered(opened):
     shown = opened(*notes_and_full())
     assert shown.page.title() == "a <title>"
     assert "VIOLATED" in shown.page.inner_text("#outcome")
@@ -124,7 +129,7 @@ def test_arrow_keys_step_through_the_operations_and_each_is_announced(opened):
     assert shown.wrong == []
 
 
-def test_the_other_protocol_and_every_key_are_one_choice_away(opened):
+def test_chapter_and_key_can_be_selected(opened):
     shown = opened(*notes_and_full())
     shown.page.get_by_role("button", name="The full protocol: held").click()
     assert "HELD" in shown.page.inner_text("#outcome")
@@ -139,7 +144,7 @@ def test_the_other_protocol_and_every_key_are_one_choice_away(opened):
     assert shown.wrong == []
 
 
-def test_pointing_at_a_bar_tells_what_it_is_and_a_click_chooses_it(opened):
+def test_hovering_shows_a_tooltip_and_clicking_selects_the_operation(opened):
     shown = opened(*notes_and_full())
     box = shown.page.locator("#canvas").bounding_box()
     assert box
@@ -186,7 +191,7 @@ def test_the_picture_is_drawn_in_both_schemes(scheme, opened):
     assert (colours[1] > 200) == (scheme == "light")
 
 
-def test_it_prints_on_one_page(opened):
+def test_timeline_prints_on_one_page(opened):
     for chapters in (notes_and_full(), (Chapter("load", large(), check_registers(large())),)):
         shown = opened(*chapters)
         printed = shown.page.pdf(prefer_css_page_size=True)
@@ -194,21 +199,21 @@ def test_it_prints_on_one_page(opened):
         assert shown.wrong == []
 
 
-def test_two_thousand_operations_follow_the_hand_as_two_hundred_do(opened):
+def test_frame_time_grows_at_most_linearly_with_the_operations(opened):
     few, many = (
         opened(Chapter("load", history, check_registers(history))) for history in (large(200), large(2_000))
     )
-    # In turns, so that what else the machine does slows both down alike.
+    # Alternate between the pages, so that other load on the machine slows both equally.
     frames = [(frame_ms(many, step), frame_ms(few, step)) for step in range(16)]
-    slow, fast = (statistics.median(each) for each in zip(*frames, strict=True))
-    # In proportion, at worst, and a clock that a browser blurs on purpose.
+    slow, fast = (statistics.median(durations) for durations in zip(*frames, strict=True))
+    # Allow linear growth. The lower bound is there because browsers coarsen their clocks on purpose.
     assert slow < 12 * max(fast, 0.5), (slow, fast)
     assert "2000 of 2000" in many.press("End")
     assert many.wrong == []
 
 
 def frame_ms(shown, step):
-    """How long a frame took to draw, while somebody zooms in, moves along, and zooms again."""
+    """Return the milliseconds that one frame takes to draw. The steps zoom in, pan, and then zoom out."""
     shown.page.evaluate(
         """(step) => new Promise((resolve) => {
             const box = chart.getBoundingClientRect();

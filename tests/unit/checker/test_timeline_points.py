@@ -1,4 +1,4 @@
-"""The moments at which operations take effect, against the definition and against a search of every order."""
+"""These tests check linearization points against their definition and against a brute-force search."""
 
 from hypothesis import given
 
@@ -29,7 +29,10 @@ def explain(operations):
 
 
 def assert_explains(effects, operations):
-    """Herlihy & Wing's definition: each at a moment between its ends, and each read finds the last write."""
+    """Assert Herlihy & Wing's definition of linearizability for the points in `effects`.
+
+    Each operation takes effect between its start and its end, and each read returns the last write.
+    """
     value = None
     before = -(10**18)
     for operation, at_ns in effects.items():
@@ -46,37 +49,37 @@ def assert_explains(effects, operations):
 
 
 @given(real_histories(most=30))
-def test_the_moments_of_what_a_real_register_recorded_explain_it(operations):
+def test_correct_history_gets_valid_linearization_points(operations):
     assert_explains(explain(operations).effects, operations)
 
 
 @given(any_histories())
-def test_all_have_moments_if_some_order_explains_them_and_else_all_but_the_reads_that_fit_none(operations):
+def test_all_operations_get_points_except_reads_that_fit_no_order(operations):
     is_explained = is_linearizable(operations)
     found = explain(operations)
     assert (found.complaint is None) == is_explained == (not found.misfits)
     assert all(misfit.op == "read" for misfit in found.misfits)
-    assert_explains(found.effects, [one for one in operations if one not in found.misfits])
+    assert_explains(found.effects, [operation for operation in operations if operation not in found.misfits])
 
 
 @given(histories_with_a_stale_read())
-def test_a_planted_stale_read_is_what_does_not_fit(operations):
+def test_planted_stale_read_is_the_only_misfit(operations):
     assert [misfit.value for misfit in explain(operations).misfits] == ["old"]
 
 
-def test_in_the_counterexample_of_the_notes_the_three_writes_have_moments_and_the_read_has_none():
+def test_counterexample_of_the_notes_has_points_only_for_the_writes():
     found = explain(NOTES)
     assert list(found.effects) == NOTES[:3]
     assert found.misfits == (NOTES[3],)
     assert found.complaint is not None
 
 
-def test_who_began_to_read_at_the_instant_at_which_a_newer_write_ended_may_find_the_older_value():
+def test_read_that_begins_as_a_write_ends_may_return_the_older_value():
     touching, stale = read("client-2", "v1", 3, 4), read("client-3", "v1", 6, 7)
     assert explain([*NOTES[:2], touching, stale]).misfits == (stale,)
 
 
-def test_operations_that_share_the_same_time_get_moments_of_their_own():
+def test_simultaneous_operations_get_distinct_points():
     found = explain([write(f"client-{number}", f"v{number}", 0, 12) for number in range(5)])
     moments = set(found.effects.values())
     assert len(moments) == 5
@@ -84,7 +87,7 @@ def test_operations_that_share_the_same_time_get_moments_of_their_own():
     assert max(moments) < 12 * 10**9
 
 
-def test_an_unknown_write_takes_effect_when_somebody_reads_it_and_else_never():
+def test_unknown_write_gets_a_point_only_if_it_is_read():
     late = write("client-1", "late", 0, 1, "unknown")
     never = write("client-2", "never", 0, None, "unknown")
     seen = read("client-3", "late", 5, 6)
@@ -92,7 +95,7 @@ def test_an_unknown_write_takes_effect_when_somebody_reads_it_and_else_never():
     assert list(found.effects) == [late, seen]
 
 
-def test_where_a_value_comes_again_there_are_moments_too_for_all_that_fits():
+def test_history_with_repeated_values_gets_points():
     stale = read("client-3", "v2", 6, 7)
     twice = [write("client-1", "v1", 0, 1), write("client-2", "v2", 0, 3), write("client-1", "v1", 4, 5)]
     found = explain([*twice, stale, read("client-2", "v1", 6, 7)])
@@ -100,12 +103,12 @@ def test_where_a_value_comes_again_there_are_moments_too_for_all_that_fits():
     assert [operation.value for operation in found.effects][-2:] == ["v1", "v1"]
 
 
-def test_thousands_of_operations_are_ordered_in_an_instant():
+def test_thousands_of_operations_get_valid_points():
     operations = large_history(5_000, 100)
     assert_explains(explain(operations).effects, operations)
 
 
-def test_where_every_read_is_stale_it_still_ends():
+def test_search_terminates_when_every_read_is_stale():
     writes = [write("client-1", f"v{number}", 2 * number, 2 * number + 1) for number in range(200)]
     reads = [read("client-2", f"v{number}", 500 + 2 * number, 501 + 2 * number) for number in range(199)]
     found = explain([*writes, *reads])

@@ -1,4 +1,4 @@
-"""Verdicts: the worst of several, and those without substance; and how values are quoted in them."""
+"""These tests check how verdicts are combined, when they lack evidence, and how they quote values."""
 
 import pytest
 
@@ -11,7 +11,7 @@ IN_DOUBT = Verdict("in doubt", "nobody looked")
 VIOLATED = Verdict("violated", "it is lost")
 
 
-def test_the_worst_verdict_counts_and_among_equals_the_first():
+def test_worst_verdict_wins_and_ties_go_to_the_first():
     assert worst([HELD, IN_DOUBT, VIOLATED, Verdict("violated", "another")]) is VIOLATED
     assert worst([HELD, IN_DOUBT]) is IN_DOUBT
     assert worst([HELD, Verdict("held", "another")]) is HELD
@@ -23,7 +23,7 @@ def test_held_needs_six_of_ten_operations_to_end_ok(ok, outcome):
     assert substance(operations, HELD).outcome == outcome
 
 
-def test_a_verdict_without_substance_says_so():
+def test_verdict_with_too_few_successes_is_in_doubt_and_says_why():
     operations = [write("client-1", "v1", 0, 1), *(read("client-1", None, 2, 3, "unknown") for _ in range(3))]
     sentence = 'only 1 of 4 operations ended ok, and "held" needs 60% of them'
     assert substance(operations, HELD) == Verdict("in doubt", sentence)

@@ -1,6 +1,7 @@
-"""Every kind of TIFF that tifffile can write, and what becomes of each: exact, refused, or wrong.
+"""This module runs the equalize job on every kind of TIFF that tifffile can write.
 
-The judges are numpy and tifffile with imagecodecs, which share no code with what the job reads by.
+Each result is exact, refused, called damaged or wrong. The expected pixels come from numpy and from
+tifffile with imagecodecs, which share no code with the job's readers.
 """
 
 import io
@@ -67,7 +68,7 @@ PREDICTORS = {"no predictor": 1, "horizontal predictor": 2, "floating-point pred
 
 @dataclass(frozen=True)
 class Kind:
-    """One combination, by the names above."""
+    """One kind of TIFF. Each field is a key of one of the tables above."""
 
     colour: str
     samples: str
@@ -79,6 +80,7 @@ class Kind:
 
 
 def every_kind():
+    """Yield every combination of the tables above, except separate planes with only one sample per pixel."""
     for names in itertools.product(COLOURS, SAMPLES, PLANES, COMPRESSIONS, LAYOUTS, HEADERS, PREDICTORS):
         kind = Kind(*names)
         of_one_sample = COLOURS[kind.colour][1] == 1
@@ -88,7 +90,9 @@ def every_kind():
 
 @cache
 def pixels(colour, samples):
-    """Of shape (height, width, samples): smooth, each sample by another curve, with some noise."""
+    """Return a smooth, slightly noisy picture of shape (height, width, samples). Each sample has its own
+    curve.
+    """
     (_, number, _), (kind, bits) = COLOURS[colour], SAMPLES[samples]
     random = np.random.default_rng(number)
     y, x = np.mgrid[0:HEIGHT, 0:WIDTH]
@@ -108,7 +112,7 @@ def palette(bits):
 
 
 def written(kind):
-    """The file; None if tifffile writes no such thing."""
+    """Return the bytes of a TIFF of this kind, or None if tifffile cannot write it."""
     photometric, number, extra = COLOURS[kind.colour]
     type_, bits = SAMPLES[kind.samples]
     planes, (order, big) = PLANES[kind.planes], HEADERS[kind.header]
@@ -141,10 +145,10 @@ def written(kind):
 
 
 def shown(kind, content):
-    """What the file shows, as grey or RGB with or without alpha, of 8 or 16 bits a sample."""
+    """Return the pixels that the file shows, as grey or RGB, with or without alpha, in 8 or 16 bits."""
     bits = SAMPLES[kind.samples][1]
     values = pixels(kind.colour, kind.samples)
-    if kind.compression == "JPEG":  # with loss, so what it shows is what another decoder finds in it
+    if kind.compression == "JPEG":  # JPEG is lossy, so an independent decoder supplies the pixels
         values = tifffile.imread(io.BytesIO(content))
         values = np.moveaxis(values, 0, -1) if kind.planes == "in planes" else values
         values = values.reshape(HEIGHT, WIDTH, -1)
@@ -165,7 +169,7 @@ def shown(kind, content):
 
 
 class Ending(NamedTuple):
-    """What the job has made of a file.
+    """The result of running the job on a file.
 
     Attributes:
         said: "exact", "refused", "called damaged" or "wrong".
@@ -177,25 +181,25 @@ class Ending(NamedTuple):
 
 
 def ending(kind, content, folder):
-    """What the job makes of one file."""
+    """Run the job on one file and classify the result."""
     source = folder / "in.tiff"
     source.unlink(missing_ok=True)  # some file systems sync a file that is written again
     source.write_bytes(content)
     try:
-        made = tifffile.imread(run(JOB, source, folder).out).reshape(HEIGHT, WIDTH, -1)
-    except Unusable as why:
-        return Ending("refused" if "of a kind that can't be equalized" in str(why) else "called damaged")
+        output = tifffile.imread(run(JOB, source, folder).out).reshape(HEIGHT, WIDTH, -1)
+    except Unusable as error:
+        return Ending("refused" if "of a kind that can't be equalized" in str(error) else "called damaged")
     before = shown(kind, content)
     colours = 1 if before.shape[2] <= 2 else 3
     new = (equalized if colours == 1 else equalized_colour)(before[..., :colours])
     expected = np.concatenate([new, before[..., colours:]], axis=-1)
-    exact = made.dtype == expected.dtype and np.array_equal(made, expected)
-    becomes = f"{OUTPUTS[made.shape[2]]}, {8 * made.itemsize} bits"
+    exact = output.dtype == expected.dtype and np.array_equal(output, expected)
+    becomes = f"{OUTPUTS[output.shape[2]]}, {8 * output.itemsize} bits"
     return Ending("exact" if exact else "wrong", becomes)
 
 
 def endings(kinds):
-    """Of each of these that tifffile writes."""
+    """Return the result for each of the kinds that tifffile can write."""
     found = {}
     with tempfile.TemporaryDirectory() as folder:
         for kind in kinds:

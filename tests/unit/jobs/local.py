@@ -1,4 +1,4 @@
-"""Runs a job from end to end in this one process: the calls of the engine in their order, and no more."""
+"""This module runs a whole job in the current process, making only the engine's calls, in their order."""
 
 import zlib
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from app.jobs.job import Split
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """Everything that came of a job, for a test to look at."""
+    """The intermediate and final results of a job, for a test to inspect."""
 
     split: Split
     results: dict[str, list[bytes]]  # phase -> one for each piece
@@ -18,12 +18,13 @@ class Run:
 
 
 def run(job, source, folder, chunk_size=16):
-    """Check, split, map, reduce, map again, finish. Raises what the job raises.
+    """Run the job's steps: check, split, map, reduce, map again and finish. The job's exceptions propagate.
 
     Args:
-        folder: made if missing; the array and the output stand there.
+        folder: The folder for the array and the output. It is created if it is missing.
 
-    Pieces that don't fit the file are an AssertionError.
+    Raises:
+        AssertionError: The pieces do not match the file.
     """
     folder.mkdir(parents=True, exist_ok=True)
     extension = job.check(source)
@@ -44,7 +45,7 @@ def run(job, source, folder, chunk_size=16):
 
 
 def pieces(file, split):
-    """The bytes of each piece, checked as the engine does, and read-only as mapped memory is."""
+    """Yield the bytes of each piece, verified as in the engine, and read-only like mapped memory."""
     content = memoryview(file.read_bytes())
     assert split.pieces
     for piece in split.pieces:

@@ -1,4 +1,4 @@
-"""The same job in one process, as a student would write it: the course's definition on whole arrays."""
+"""This module is the reference for the equalize job: the course's definition, applied to whole arrays."""
 
 import numpy as np
 import numpy.typing as npt
@@ -8,7 +8,7 @@ Levels = npt.NDArray[np.uint8] | npt.NDArray[np.uint16]
 
 
 def equalized(levels):
-    """Of 8 bits (uint8) or 16 (uint16), any shape."""
+    """Return the histogram equalization of a uint8 or uint16 array of any shape."""
     top = np.iinfo(levels.dtype).max
     cdf = np.ma.masked_equal(np.bincount(levels.ravel(), minlength=top + 1).cumsum(), 0)
     if cdf.min() == cdf.max():
@@ -18,7 +18,7 @@ def equalized(levels):
 
 
 def equalized_colour(picture):
-    """Of RGB pixels: all three colours of one move by as much as its luminance (ITU-R BT.601) does."""
+    """Return equalized RGB pixels. All three channels change by as much as the luminance (ITU-R BT.601)."""
     colours = np.asarray(picture.convert("RGB")) if isinstance(picture, Image.Image) else picture
     exact = colours.astype(np.int64) @ [19595, 38470, 7471] / 65536
     luminance = np.floor(exact + 0.5).astype(colours.dtype)

@@ -1,4 +1,4 @@
-"""The page for students says what is so: its example is a job, and runs as it stands there."""
+"""These tests check that the example in docs/jobs.md is a job that runs exactly as it is printed."""
 
 import importlib.util
 import json
@@ -17,7 +17,7 @@ TEXT = "Ämter öffnen um acht.\nDon't be late!\n\nÀ bientôt\n" * 5
 
 @pytest.fixture
 def job(tmp_path):
-    """What the page's first block of Python defines."""
+    """Provide the job that the first Python block of the page defines."""
     block, *_ = re.findall(r"```python\n(.*?)```", PAGE, flags=re.S)
     path = tmp_path / "letters.py"
     path.write_text(block, encoding="utf-8")
@@ -28,17 +28,17 @@ def job(tmp_path):
 
 
 @pytest.mark.parametrize("chunk_size", [1, 2, 100])
-def test_the_pages_example_counts_letters(job, tmp_path, chunk_size):
+def test_documented_example_counts_letters(job, tmp_path, chunk_size):
     source = tmp_path / "text.txt"
     source.write_text(TEXT, encoding="utf-8")
-    done = run(job, source, tmp_path / "run", chunk_size)
+    job_run = run(job, source, tmp_path / "run", chunk_size)
     expected = Counter(letter for letter in TEXT.casefold() if letter.isalpha())
-    assert json.loads(done.out.read_text(encoding="utf-8")) == expected
+    assert json.loads(job_run.out.read_text(encoding="utf-8")) == expected
     assert expected["ä"] == 5
-    assert done.out.suffix == ".json"
+    assert job_run.out.suffix == ".json"
 
 
-def test_the_pages_example_refuses_what_is_no_text(job, tmp_path):
+def test_documented_example_refuses_binary_input(job, tmp_path):
     source = tmp_path / "text.txt"
     source.write_bytes(b"\x89PNG\r\n\x1a\n\0\0")
     with pytest.raises(Unusable) as caught:
@@ -46,7 +46,7 @@ def test_the_pages_example_refuses_what_is_no_text(job, tmp_path):
     assert caught.value.unknown_format
 
 
-def test_a_jobs_name_is_its_files_also_in_a_copy_that_says_otherwise(job):
+def test_job_is_named_after_its_module_even_if_it_sets_another_name(job):
     copy = type("Letters", (type(job),), {"__module__": "app.jobs.vowels", "name": "letters"})
     assert copy.name == "vowels"
     assert f"-F job={job.name} " in PAGE

@@ -1,4 +1,4 @@
-"""A picture cut into bands and put together is what one process makes of the picture, to the pixel."""
+"""These tests check that equalizing a picture in bands gives exactly the pixels of the reference."""
 
 import zlib
 
@@ -19,7 +19,7 @@ LOSSLESS = ["tiff", "png"]
 
 
 def photo(height=HEIGHT, width=WIDTH):
-    """Smooth, with some noise, in the middle of the range from 0 to 1."""
+    """Return a smooth, slightly noisy picture with values in the middle of the range from 0 to 1."""
     y, x = np.mgrid[0:height, 0:width]
     smooth = 0.4 + 0.2 * np.sin(x / 9) + 0.15 * np.cos(y / 7)
     noisy = smooth + RANDOM.normal(0, 0.02, smooth.shape)
@@ -37,7 +37,7 @@ def saved(picture, folder, kind, **options):
 
 
 def result(picture, folder, kind="png", **options):
-    """The pixels that the job makes of a picture."""
+    """Run the job on a picture and return the pixels of the output."""
     return pixels(run(JOB, saved(picture, folder, kind, **options), folder).out)
 
 
@@ -58,22 +58,22 @@ def colours(mode="RGB"):
 )
 def test_no_chunk_size_changes_the_result(tmp_path_factory, source, chunk_size, kind):
     folder = tmp_path_factory.mktemp("run")
-    done = run(JOB, saved(Image.fromarray(source), folder, kind), folder, chunk_size)
-    np.testing.assert_array_equal(pixels(done.out), equalized(source))
-    assert len(done.split.pieces) == -(-len(source) // chunk_size)
+    job_run = run(JOB, saved(Image.fromarray(source), folder, kind), folder, chunk_size)
+    np.testing.assert_array_equal(pixels(job_run.out), equalized(source))
+    assert len(job_run.split.pieces) == -(-len(source) // chunk_size)
 
 
 @pytest.mark.parametrize("kind", LOSSLESS)
-def test_no_picture_is_cut_into_more_than_the_most_pieces(tmp_path, monkeypatch, kind):
+def test_number_of_pieces_is_limited(tmp_path, monkeypatch, kind):
     monkeypatch.setattr("app.jobs.equalize.MOST_PIECES", 100)
     source = RANDOM.integers(0, 256, (201, 2)).astype(np.uint8)
-    done = run(JOB, saved(Image.fromarray(source), tmp_path, kind), tmp_path, chunk_size=1)
-    assert 50 < len(done.split.pieces) <= 100
-    np.testing.assert_array_equal(pixels(done.out), equalized(source))
+    job_run = run(JOB, saved(Image.fromarray(source), tmp_path, kind), tmp_path, chunk_size=1)
+    assert 50 < len(job_run.split.pieces) <= 100
+    np.testing.assert_array_equal(pixels(job_run.out), equalized(source))
 
 
-def test_a_png_whose_tasks_have_compressed_it_has_the_right_checksum(tmp_path):
-    """Most readers don't look at it."""
+def test_png_compressed_in_pieces_has_a_valid_checksum(tmp_path):
+    """Most readers do not verify the zlib checksum."""
     with run(JOB, saved(Image.fromarray(PHOTO), tmp_path, "png"), tmp_path).out.open("rb") as file:
         stream = b"".join(data for kind, data in chunks(file, 1 << 20) if kind == b"IDAT")
     assert len(zlib.decompress(stream)) == HEIGHT * (1 + WIDTH)
@@ -82,36 +82,36 @@ def test_a_png_whose_tasks_have_compressed_it_has_the_right_checksum(tmp_path):
 @pytest.mark.parametrize("compression", ["raw", "tiff_lzw", "tiff_adobe_deflate", "packbits", "jpeg"])
 def test_a_compressed_tiff_stays_compressed_without_loss(tmp_path, compression):
     path = saved(Image.fromarray(PHOTO), tmp_path, "tiff", compression=compression)
-    done = run(JOB, path, tmp_path)
-    np.testing.assert_array_equal(pixels(done.out), equalized(pixels(path).astype(np.uint8)))
-    with Image.open(done.out) as new:
+    job_run = run(JOB, path, tmp_path)
+    np.testing.assert_array_equal(pixels(job_run.out), equalized(pixels(path).astype(np.uint8)))
+    with Image.open(job_run.out) as new:
         assert new.info["compression"] == ("raw" if compression == "raw" else "tiff_adobe_deflate")
-    assert done.split.in_source == (compression == "raw")
+    assert job_run.split.in_source == (compression == "raw")
 
 
 def test_an_uncompressed_tiff_has_the_same_bytes_however_it_is_cut(tmp_path):
     source = saved(Image.fromarray((photo(1300, 1000) * 255).astype(np.uint8)), tmp_path, "tiff")
-    one, other = (run(JOB, source, tmp_path, size).out.read_bytes() for size in (7, 1200))
-    assert one == other
+    first, second = (run(JOB, source, tmp_path, size).out.read_bytes() for size in (7, 1200))
+    assert first == second
 
 
-def test_a_large_part_of_a_picture_is_no_different_from_a_small_one(tmp_path):
-    """A map task works through its piece in parts; this one has several, and a last one that isn't full."""
+def test_large_pieces_are_equalized_correctly(tmp_path):
+    """A map task processes its piece in parts. This piece has several parts, and the last is not full."""
     source = (photo(700, 1001) * 255).astype(np.uint8)
     for kind in LOSSLESS:
-        done = run(JOB, saved(Image.fromarray(source), tmp_path, kind), tmp_path, chunk_size=690)
-        np.testing.assert_array_equal(pixels(done.out), equalized(source))
+        job_run = run(JOB, saved(Image.fromarray(source), tmp_path, kind), tmp_path, chunk_size=690)
+        np.testing.assert_array_equal(pixels(job_run.out), equalized(source))
     colour = Image.merge("RGB", [Image.fromarray(channel) for channel in (source, source // 2, 255 - source)])
-    done = run(JOB, saved(colour, tmp_path, "png"), tmp_path, chunk_size=690)
-    np.testing.assert_array_equal(pixels(done.out), np.asarray(equalized_colour(colour)))
+    job_run = run(JOB, saved(colour, tmp_path, "png"), tmp_path, chunk_size=690)
+    np.testing.assert_array_equal(pixels(job_run.out), np.asarray(equalized_colour(colour)))
 
 
 @pytest.mark.parametrize(("kind", "options"), [("tiff", {"compression": "tiff_lzw"}), ("png", {})])
-def test_16_bits_that_must_be_decoded_are_the_same(tmp_path, kind, options):
+def test_compressed_16_bit_picture_matches_the_reference(tmp_path, kind, options):
     source = (photo(300, 1000) * 60_000).astype(np.uint16)  # more than one part of a task
-    done = run(JOB, saved(Image.fromarray(source), tmp_path, kind, **options), tmp_path, chunk_size=299)
-    np.testing.assert_array_equal(pixels(done.out).astype(np.uint16), equalized(source))
-    assert len(done.given) == 2 * 65536
+    job_run = run(JOB, saved(Image.fromarray(source), tmp_path, kind, **options), tmp_path, chunk_size=299)
+    np.testing.assert_array_equal(pixels(job_run.out).astype(np.uint16), equalized(source))
+    assert len(job_run.given) == 2 * 65536
 
 
 # --- colour -------------------------------------------------------------------------------------------------
@@ -123,18 +123,18 @@ def test_16_bits_that_must_be_decoded_are_the_same(tmp_path, kind, options):
     [colours(), colours().quantize(60), Image.new("RGB", (20, 20), (13, 77, 201))],
     ids=["RGB", "a palette", "one single colour"],
 )
-def test_of_colours_the_luminance_is_equalized(tmp_path, source, kind):
+def test_luminance_of_a_colour_picture_is_equalized(tmp_path, source, kind):
     np.testing.assert_array_equal(result(source, tmp_path, kind), equalized_colour(source))
 
 
 def test_colours_keep_their_hue(tmp_path):
-    """Within rounding, where the new luminance leaves room for them."""
+    """The hue stays the same within rounding, wherever the new luminance does not cause clipping."""
     source = Image.merge(
         "RGB", [Image.fromarray((photo() * 60 + base).astype(np.uint8)) for base in (90, 100, 95)]
     )
-    done = run(JOB, saved(source, tmp_path, "png"), tmp_path)
+    job_run = run(JOB, saved(source, tmp_path, "png"), tmp_path)
     before = np.asarray(source.convert("YCbCr")).astype(int)
-    with Image.open(done.out) as new:
+    with Image.open(job_run.out) as new:
         after = np.asarray(new.convert("YCbCr")).astype(int)
     room = (after[..., 0] > 40) & (after[..., 0] < 215)
     assert room.sum() > 500
@@ -162,8 +162,8 @@ def test_a_palette_of_greys_becomes_grey(tmp_path):
 @pytest.mark.parametrize("transparency", [7, bytes(range(0, 240, 4))], ids=["one entry", "several"])
 def test_a_palette_with_transparency_keeps_it(tmp_path, transparency):
     path = saved(colours().quantize(60), tmp_path, "png", transparency=transparency)
-    done = run(JOB, path, tmp_path)
-    with Image.open(path) as source, Image.open(done.out) as new:
+    job_run = run(JOB, path, tmp_path)
+    with Image.open(path) as source, Image.open(job_run.out) as new:
         assert (source.mode, new.mode) == ("P", "RGBA")
         before, after = source.convert("RGBA"), np.asarray(new)
     np.testing.assert_array_equal(after[..., 3], np.asarray(before)[..., 3])
@@ -197,11 +197,11 @@ def test_one_bit_becomes_grey(tmp_path, kind, options):
 
 @pytest.mark.parametrize("mode", ["L", "RGB", "CMYK"])
 @pytest.mark.parametrize("progressive", [False, True])
-def test_a_jpeg_comes_back_as_a_jpeg_of_what_it_shows(tmp_path, mode, progressive):
+def test_jpeg_is_equalized_into_a_jpeg(tmp_path, mode, progressive):
     path = saved(colours(mode) if mode != "L" else Image.fromarray(PHOTO), tmp_path, "jpg",
                  progressive=progressive)  # fmt: skip
-    done = run(JOB, path, tmp_path)
-    with Image.open(path) as source, Image.open(done.out) as new:
+    job_run = run(JOB, path, tmp_path)
+    with Image.open(path) as source, Image.open(job_run.out) as new:
         assert (new.format, new.mode) == ("JPEG", "L" if mode == "L" else "RGB")
         shown = equalized(np.asarray(source)) if mode == "L" else np.asarray(equalized_colour(source))
         assert np.abs(np.asarray(new).astype(int) - shown.astype(int)).mean() < 3  # JPEG rounds
@@ -212,16 +212,16 @@ def test_a_phones_jpeg_with_a_preview_in_it_is_one_picture(tmp_path):
     path = saved(main, tmp_path, "mpo", save_all=True, append_images=[preview])
     with Image.open(path) as source:
         assert source.format == "MPO"
-    done = run(JOB, path, tmp_path)
-    with Image.open(done.out) as new:
-        assert (new.format, new.size, done.out.suffix) == ("JPEG", (80, 60), ".jpg")
+    job_run = run(JOB, path, tmp_path)
+    with Image.open(job_run.out) as new:
+        assert (new.format, new.size, job_run.out.suffix) == ("JPEG", (80, 60), ".jpg")
 
 
 @pytest.mark.parametrize("kind", ["tiff", "png", "jpg"])
 def test_two_runs_give_the_same_bytes(tmp_path, kind):
     path = saved(colours(), tmp_path, kind)
-    one, other = (run(JOB, path, tmp_path / name) for name in ("one", "other"))
-    assert (one.split, one.results, one.given) == (other.split, other.results, other.given)
-    assert one.out.read_bytes() == other.out.read_bytes()
-    if not one.split.in_source:
+    first, second = (run(JOB, path, tmp_path / name) for name in ("one", "other"))
+    assert (first.split, first.results, first.given) == (second.split, second.results, second.given)
+    assert first.out.read_bytes() == second.out.read_bytes()
+    if not first.split.in_source:
         assert (tmp_path / "one" / "array").read_bytes() == (tmp_path / "other" / "array").read_bytes()

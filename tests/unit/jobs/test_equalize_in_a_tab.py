@@ -1,4 +1,4 @@
-"""The tab's job, without numpy and Pillow: its pixels are those of the course's job."""
+"""These tests check that the browser tab's job, which has no numpy or Pillow, equalizes like the real job."""
 
 import io
 
@@ -24,13 +24,13 @@ def result_of(picture, folder):
 @pytest.mark.parametrize(
     "picture", [noise(50, 31), np.full((20, 30), 99, np.uint8)], ids=["noise", "one level"]
 )
-def test_it_gives_the_same_picture(picture, tmp_path, monkeypatch):
+def test_tab_job_matches_the_reference(picture, tmp_path, monkeypatch):
     monkeypatch.setattr(equalize, "_TASK_S", 0)
 
     assert is_equalized(result_of(picture, tmp_path), picture)
 
 
-def test_a_preview_is_small_and_what_is_no_picture_is_refused(tmp_path):
+def test_preview_is_scaled_down_and_a_text_file_is_refused(tmp_path):
     small = equalize.JOB.preview(io.BytesIO(as_file(noise(50, 31), "PPM")), 10)
     assert small.startswith(b"P5\n7 10\n255\n")
     assert len(small) == 12 + 7 * 10

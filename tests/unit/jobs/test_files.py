@@ -1,4 +1,4 @@
-"""What a job's calls read is what its record says, and what they write is never written again."""
+"""These tests check that a job's reads are verified against their records, and that no file is rewritten."""
 
 import os
 import zlib
@@ -11,19 +11,20 @@ FEW, MANY = b"some bytes, " * 1000, bytes(range(256)) * 20_000
 
 
 def part(path, data, offset, size):
+    """Return the `Slice` that describes a part of a file whose content is `data`."""
     return Slice(size=size, crc32=zlib.crc32(data[offset : offset + size]), file=path, offset=offset)
 
 
 @pytest.mark.parametrize(("data", "offset", "size"), [(FEW, 100, 200), (MANY, 4_097, 3_000_000)])
-def test_a_part_of_a_file_is_read_as_it_is_or_not_at_all(tmp_path, data, offset, size):
+def test_file_slice_is_read_intact_or_raises_damaged(tmp_path, data, offset, size):
     path = tmp_path / "array"
     path.write_bytes(data)
     wanted = part(path, data, offset, size)
 
     assert bytes(wanted.read()) == data[offset : offset + size]
-    for other in ({"offset": offset + 1}, {"size": size - 1}, {"offset": len(data) - 50}, {"crc32": 0}):
+    for change in ({"offset": offset + 1}, {"size": size - 1}, {"offset": len(data) - 50}, {"crc32": 0}):
         with pytest.raises(Damaged, match="array is damaged"):
-            wanted.model_copy(update=other).read()
+            wanted.model_copy(update=change).read()
     os.truncate(path, offset + size - 1)
     with pytest.raises(Damaged) as caught:
         wanted.read(7)
@@ -32,12 +33,12 @@ def test_a_part_of_a_file_is_read_as_it_is_or_not_at_all(tmp_path, data, offset,
         wanted.model_copy(update={"file": tmp_path / "nobody"}).read()
 
 
-def test_bytes_that_travel_with_their_record_are_checked_as_well():
+def test_inline_bytes_are_verified_too():
     few = Slice.of(FEW)
     assert few.read() == FEW
-    for other in ({"inline": "bm90IHRoZXNl"}, {"inline": "A"}, {"size": 3}):
+    for change in ({"inline": "bm90IHRoZXNl"}, {"inline": "A"}, {"size": 3}):
         with pytest.raises(Damaged):
-            few.model_copy(update=other).read()
+            few.model_copy(update=change).read()
 
 
 def test_a_file_is_never_opened_for_writing_again(tmp_path):

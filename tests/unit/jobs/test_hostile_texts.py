@@ -1,4 +1,4 @@
-"""Texts that ask for much are counted, or refused in a sentence, within a pod's memory and time for jobs."""
+"""These tests check that costly texts are counted or refused within a pod's memory and time limits."""
 
 import json
 
@@ -16,13 +16,13 @@ MEMORY_BYTES = 540 << 20  # what k8s/app.yaml leaves for it: 700 MiB less 160
 
 @pytest.fixture
 def process():
-    made = JobProcess(MEMORY_BYTES, timeout_s=200)
-    yield made
-    made.stop()
+    job_process = JobProcess(MEMORY_BYTES, timeout_s=200)
+    yield job_process
+    job_process.stop()
 
 
 def counted(process, text, folder):
-    """By the calls that the engine makes."""
+    """Count the words of a text with the calls that the engine makes."""
     source, out = folder / "source", folder / "out"
     source.write_bytes(text)
     cut = process.call(Cut(job="wordcount", source=source, array=folder / "array", chunk_size=1024))
@@ -30,18 +30,19 @@ def counted(process, text, folder):
     for number, (offset, size, crc32) in enumerate(cut.pieces):
         piece = Slice(size=size, crc32=crc32, file=source, offset=offset)
         path = folder / f"result-{number}"
-        made = process.call(
+        result = process.call(
             Map(job="wordcount", phase="counts", piece=piece, given=EMPTY, about={}, out=path, most_inline=0)
         )
-        results.append(kept(made, path))
-    made = process.call(
+        results.append(kept(result, path))
+    result = process.call(
         Reduce(job="wordcount", results=results, about={}, out=folder / "given", most_inline=0)
     )
-    process.call(Finish(job="wordcount", given=kept(made, folder / "given"), results=[], about={}, out=out))
+    process.call(Finish(job="wordcount", given=kept(result, folder / "given"), results=[], about={}, out=out))
     return json.loads(out.read_text(encoding="utf-8"))["words"]
 
 
 def kept(made, path):
+    """Return the `Slice` for a result that a call has written to `path`."""
     return Slice(size=made.size, crc32=made.crc32, file=path)
 
 
@@ -54,13 +55,13 @@ def kept(made, path):
     ],
     ids=["without white space", "endless marks", "many marks"],
 )
-def test_a_text_that_asks_for_much_is_counted(process, tmp_path, text, different):
+def test_costly_text_is_counted_within_the_limits(process, tmp_path, text, different):
     times = (8 << 20) // len(text.encode())
     found = counted(process, (text * times).encode(), tmp_path)
     assert len(found) == different
     assert set(found.values()) == {times}
 
 
-def test_a_text_of_different_words_only_is_refused(process, tmp_path):
+def test_text_with_over_a_million_distinct_words_is_refused(process, tmp_path):
     with pytest.raises(Unusable, match="more than 1,000,000 different words"):
         counted(process, b" ".join(b"word%08x" % number for number in range(1_000_001)), tmp_path)

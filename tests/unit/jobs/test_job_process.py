@@ -1,4 +1,8 @@
-"""Whatever a job's code does, its worker hears how it ended, goes on meanwhile, and has a process again."""
+"""These tests check that a worker is isolated from the code of a job.
+
+Whatever the job does, the worker learns how the call ended, keeps running meanwhile, and has a job process
+for the next call.
+"""
 
 import os
 from pathlib import Path
@@ -21,17 +25,22 @@ MEMORY_BYTES = 128 << 20
 
 @pytest.fixture(autouse=True)
 def hostile(monkeypatch):
+    """Make the misbehaving jobs in the folder `hostile` importable."""
     monkeypatch.setattr(jobs, "__path__", [*jobs.__path__, str(Path(__file__).parent / "hostile")])
 
 
 @pytest.fixture
 def process():
-    made = JobProcess(MEMORY_BYTES, timeout_s=60)
-    yield made
-    made.stop()
+    job_process = JobProcess(MEMORY_BYTES, timeout_s=60)
+    yield job_process
+    job_process.stop()
 
 
 def asked(process, folder, act, job="harm"):
+    """Send a `Cut` call to the process and return the result.
+
+    For the job "harm", `act` names the misbehaviour. For any other job, it is the content of the input.
+    """
     source = folder / "source"
     source.write_text(f"check {act}" if job == "harm" else act, encoding="ascii")
     return process.call(Cut(job=job, source=source, array=folder / "array", chunk_size=1))
@@ -46,7 +55,7 @@ def asked(process, folder, act, job="harm"):
         pytest.param("close", "ended with status 1", marks=pytest.mark.whole),
     ],
 )
-def test_a_job_may_end_its_process_and_the_next_call_has_another(process, tmp_path, act, why):
+def test_process_that_dies_is_replaced_for_the_next_call(process, tmp_path, act, why):
     with pytest.raises(Lost, match=why):
         asked(process, tmp_path, act)
     assert asked(process, tmp_path, "fine").extension == ".txt"
@@ -55,7 +64,7 @@ def test_a_job_may_end_its_process_and_the_next_call_has_another(process, tmp_pa
 @pytest.mark.parametrize(
     ("act", "why"), [("exit", "sys.exit"), ("recurse", "RecursionError"), ("nothing", "KeyError")]
 )
-def test_what_a_job_raises_is_its_result_and_its_process_goes_on(process, tmp_path, act, why):
+def test_job_exception_is_reported_and_the_process_survives(process, tmp_path, act, why):
     assert asked(process, tmp_path, "fine").phases == ("harm",)
     before = process.pid
     with pytest.raises(Raised, match=why) as caught:
@@ -65,7 +74,7 @@ def test_what_a_job_raises_is_its_result_and_its_process_goes_on(process, tmp_pa
 
 
 @pytest.mark.parametrize("act", ["hold", pytest.param("sleep", marks=pytest.mark.whole)])
-def test_a_job_that_does_not_end_is_ended_and_the_worker_goes_on_meanwhile(tmp_path, act):
+def test_hanging_job_times_out_without_blocking_the_worker(tmp_path, act):
     process, turns = JobProcess(MEMORY_BYTES, timeout_s=2), []
 
     def beat():
@@ -84,7 +93,7 @@ def test_a_job_that_does_not_end_is_ended_and_the_worker_goes_on_meanwhile(tmp_p
 
 
 @pytest.mark.whole
-def test_a_process_that_has_grown_is_renewed_and_its_answer_counts(tmp_path):
+def test_grown_process_is_replaced_after_returning_its_result(tmp_path):
     process = JobProcess(400 << 20, timeout_s=60)
     try:
         asked(process, tmp_path, "fine")
@@ -98,27 +107,27 @@ def test_a_process_that_has_grown_is_renewed_and_its_answer_counts(tmp_path):
         process.stop()
 
 
-def test_what_a_job_says_in_its_processs_stead_is_not_believed(process, tmp_path):
+def test_job_output_cannot_pass_for_a_reply_of_the_process(process, tmp_path):
     with pytest.raises(Lost, match="can't be understood"):
         asked(process, tmp_path, "babble")
     assert asked(process, tmp_path, "print").extension == ".txt"
 
 
-def test_a_tiff_whose_one_strip_is_too_large_is_not_called_damaged(process, tmp_path):
-    """There is room for the picture, but not for its strip beside it."""
+def test_tiff_with_an_oversized_strip_is_reported_as_out_of_memory(process, tmp_path):
+    """The picture fits in memory, but the picture and its strip together do not."""
     path, side = tmp_path / "source", 7_000
     Image.new("L", (side, side)).save(path, "TIFF", compression="tiff_adobe_deflate", tiffinfo={278: side})
     with pytest.raises(Lost, match=r"more than the 128 MiB .* \(JOB_MEMORY_MIB\): send a smaller file"):
         process.call(Cut(job="equalize", source=path, array=tmp_path / "array", chunk_size=1))
 
 
-def test_an_input_that_is_refused_is_refused_in_the_jobs_words(process, tmp_path):
+def test_refusal_carries_the_message_of_the_job(process, tmp_path):
     with pytest.raises(Unusable, match="unknown kind; equalize takes one TIFF, PNG, JPEG or HEIC") as caught:
         asked(process, tmp_path, "GIF89a", job="equalize")
     assert caught.value.unknown_format
 
 
-def test_a_preview_is_of_the_file_that_is_open_though_its_name_is_gone(process, tmp_path):
+def test_preview_reads_an_open_file_that_was_deleted(process, tmp_path):
     path = tmp_path / "picture"
     path.write_bytes(b"P6 is no format of ours")
     with path.open("rb") as file:
@@ -128,8 +137,8 @@ def test_a_preview_is_of_the_file_that_is_open_though_its_name_is_gone(process, 
 
 
 @pytest.mark.parametrize("patience_s", [60, None], ids=["an upload", "a stored job"])
-def test_who_has_waited_too_long_to_be_looked_at_is_told_to_come_again(process, tmp_path, patience_s):
-    """Whatever is before it, and whatever kind of look it is."""
+def test_call_that_waits_too_long_raises_busy(process, tmp_path, patience_s):
+    """This holds whichever call is in progress, and whether the waiting call is a Cut or a Check."""
     (tmp_path / "source").write_bytes(b"check sleep")
     call = Cut(job="harm", source=tmp_path / "source", array=tmp_path / "array", chunk_size=1)
     first = eventlet.spawn(process.call, call, patience_s=patience_s)
@@ -143,7 +152,7 @@ def test_who_has_waited_too_long_to_be_looked_at_is_told_to_come_again(process, 
     assert asked(process, tmp_path, "fine").extension == ".txt"
 
 
-def test_a_mere_check_waits_for_no_call_but_the_one_under_way(process, tmp_path):
+def test_check_waits_only_for_the_call_in_progress(process, tmp_path):
     (tmp_path / "source").write_text("fine", encoding="ascii")
     cut = Cut(job="harm", source=tmp_path / "source", array=tmp_path / "array", chunk_size=1)
     calls, ended = [cut, cut, cut, Check(job="harm", source=cut.source)], []
@@ -155,8 +164,8 @@ def test_a_mere_check_waits_for_no_call_but_the_one_under_way(process, tmp_path)
     assert ended == [cut, calls[3], cut, cut]
 
 
-def test_a_call_is_computed_by_the_code_that_it_names_or_not_at_all(process, tmp_path, monkeypatch):
-    """It is that of a job's file, and of those beside it that it imports."""
+def test_call_runs_only_with_the_code_version_that_it_names(process, tmp_path, monkeypatch):
+    """The version covers the job's file and the files beside it that the job imports."""
     monkeypatch.setattr(jobs, "__path__", [*jobs.__path__, str(tmp_path)])
     (tmp_path / "edited.py").write_text(
         "from app.jobs import endings\nfrom app.jobs.wordcount import WordCount\n"
@@ -179,7 +188,7 @@ def test_a_call_is_computed_by_the_code_that_it_names_or_not_at_all(process, tmp
     assert code_of("wordcount") == codes[1], "which has nothing to do with it"
 
 
-def test_a_process_ends_with_its_worker(process, tmp_path):
+def test_stop_ends_the_process_and_rejects_further_calls(process, tmp_path):
     asked(process, tmp_path, "fine")
     pid = process.pid
 
@@ -191,7 +200,7 @@ def test_a_process_ends_with_its_worker(process, tmp_path):
         asked(process, tmp_path, "fine")
 
 
-def test_a_job_that_forgets_a_file_a_checksum_or_a_comma_is_told_so(tmp_path, monkeypatch):
+def test_common_mistakes_in_a_job_get_clear_errors(tmp_path, monkeypatch):
     monkeypatch.setattr(wordcount.WordCount, "split", lambda *_: Split([Piece(0, 6, 0)], {}))
     monkeypatch.setattr(wordcount.WordCount, "finish", lambda *_: None)
     monkeypatch.setattr(wordcount.WordCount, "reduce", lambda *_: "a text")

@@ -1,4 +1,4 @@
-"""What stands beside the pixels: kept by one rule for all formats, each piece judged alone."""
+"""These tests check which metadata is kept. One rule covers all formats and treats each item separately."""
 
 import io
 import struct
@@ -23,13 +23,14 @@ EXIF.get_ifd(0x8769)[36867] = "2025:11:22 12:00:00"
 
 
 def saved(folder, kind, mode="L", **options):
+    """Save the test picture in the format `kind` and return its path."""
     path = folder / f"in.{kind}"
     Image.fromarray(GREY).convert(mode).save(path, **options)
     return path
 
 
 def made(folder, path):
-    """The output, decoded."""
+    """Run the job and return the decoded output image."""
     with Image.open(run(JOB, path, folder / "run").out) as new:
         new.load()
         return new
@@ -53,8 +54,8 @@ def test_exif_profile_xmp_and_resolution_are_kept(tmp_path, kind, mode):
 
 
 @pytest.mark.parametrize("orientation", [1, 3, 6])
-def test_a_picture_that_lies_on_its_side_is_shown_as_before(tmp_path, orientation):
-    """A TIFF is turned, since Pillow turns it when it decodes it; the others keep the tag that says so."""
+def test_orientation_is_preserved(tmp_path, orientation):
+    """A TIFF is rotated, because Pillow rotates it when decoding. Other formats keep the orientation tag."""
     exif = Image.Exif()
     exif[274] = orientation
     turned = {1: GREY, 3: np.rot90(GREY, 2), 6: np.rot90(GREY, -1)}[orientation]
@@ -64,8 +65,8 @@ def test_a_picture_that_lies_on_its_side_is_shown_as_before(tmp_path, orientatio
         assert new.getexif().get(274, 1) == tag
 
 
-def test_an_iphones_picture_is_upright_and_says_what_it_was_taken_with(tmp_path):
-    """It lies on its side, and calls itself whatever its owner likes."""
+def test_iphone_picture_is_upright_and_keeps_its_camera_model(tmp_path):
+    """The file is stored sideways, and its name has the wrong extension."""
     path = tmp_path / "holiday.jpg"
     path.write_bytes(Path(__file__).with_name("phone.heic").read_bytes())
     new = made(tmp_path, path)
@@ -74,7 +75,7 @@ def test_an_iphones_picture_is_upright_and_says_what_it_was_taken_with(tmp_path)
     assert np.asarray(new.convert("L")).std() > 70  # a slope's levels, spread over the range
 
 
-def test_of_an_iphones_sticker_the_first_of_two_keeps_its_alpha(tmp_path):
+def test_iphone_sticker_yields_its_first_image_with_alpha(tmp_path):
     path = Path(__file__).with_name("sticker.heic")
     new = made(tmp_path, path)
     assert (new.format, new.mode, new.size, new.getexif()[271]) == ("PNG", "RGBA", (32, 24), "A phone")
@@ -84,7 +85,7 @@ def test_of_an_iphones_sticker_the_first_of_two_keeps_its_alpha(tmp_path):
 
 
 @pytest.mark.parametrize("kind", ["tiff", "png", "jpg"])
-def test_a_large_profile_takes_nothing_else_with_it(tmp_path, kind):
+def test_oversized_profile_is_dropped_and_other_metadata_is_kept(tmp_path, kind):
     large = PROFILES["L"] + RANDOM.bytes(2_000_000)
     new = made(tmp_path, saved(tmp_path, kind, icc_profile=large, exif=EXIF, dpi=(150, 150)))
     assert "icc_profile" not in new.info
@@ -93,8 +94,8 @@ def test_a_large_profile_takes_nothing_else_with_it(tmp_path, kind):
     assert new.info["dpi"] == pytest.approx((150, 150), abs=0.1)
 
 
-def test_what_is_small_is_kept_before_what_is_large(tmp_path):
-    """A text and a profile for which there is no room at once; the profile stands first."""
+def test_smaller_metadata_is_kept_in_preference_to_larger(tmp_path):
+    """The text and the profile do not both fit, and the profile comes first in the file."""
     text = PngImagePlugin.PngInfo()
     text.add_text("Title", "A lake" * 5_000)
     profile = PROFILES["L"] + RANDOM.bytes(110_000)
@@ -103,19 +104,19 @@ def test_what_is_small_is_kept_before_what_is_large(tmp_path):
     assert "icc_profile" not in new.info
 
 
-def test_of_exif_that_is_too_large_the_orientation_survives(tmp_path):
+def test_orientation_survives_when_exif_is_too_large(tmp_path):
     exif = Image.Exif()
     exif[274], exif[37500] = 6, RANDOM.bytes(200_000)
     assert dict(made(tmp_path, saved(tmp_path, "png", exif=exif)).getexif()) == {274: 6}
 
 
-def test_a_profile_of_other_colours_is_left_out(tmp_path):
+def test_profile_of_another_colour_space_is_dropped(tmp_path):
     path = saved(tmp_path, "jpg", "CMYK", icc_profile=b"x" * 16 + b"CMYK" + b"y" * 200)
     assert "icc_profile" not in made(tmp_path, path).info
 
 
 def with_thumbnail(exif, thumbnail):
-    """``exif``: of Pillow, which writes "Exif", and then a big-endian or little-endian TIFF."""
+    """Add a thumbnail to `exif`, which Pillow writes as "Exif" and then a TIFF of either byte order."""
     content = bytearray(exif[6:])
     order = "<" if content[:2] == b"II" else ">"
     (entries,) = struct.unpack_from(f"{order}H", content, 8)
@@ -139,7 +140,7 @@ def test_a_thumbnail_of_the_old_pixels_is_left_out(tmp_path, kind):
 
 @pytest.mark.parametrize("kind", ["png", "jpg"])
 def test_exif_whose_thumbnail_is_damaged_is_kept(tmp_path, kind):
-    """The link to it leads beyond the end."""
+    """The offset of the thumbnail points beyond the end of the data."""
     exif = bytearray(EXIF.tobytes())
     (entries,) = struct.unpack_from(">H", exif, 14)
     struct.pack_into(">I", exif, 16 + 12 * entries, 9_999)
@@ -147,7 +148,7 @@ def test_exif_whose_thumbnail_is_damaged_is_kept(tmp_path, kind):
     assert (new.getexif()[271], new.getexif()[274]) == ("A camera", 6)
 
 
-def test_exif_behind_the_pixels_of_a_png_counts(tmp_path):
+def test_exif_after_the_pixels_of_a_png_is_used(tmp_path):
     path = saved(tmp_path, "png")
     content = path.read_bytes()
     path.write_bytes(content[:-12] + chunk(b"eXIf", EXIF.tobytes()[6:]) + content[-12:])
@@ -156,8 +157,8 @@ def test_exif_behind_the_pixels_of_a_png_counts(tmp_path):
         assert seen.size == GREY.shape  # it lies on its side, as the output's preview does
 
 
-def test_exif_in_a_text_of_a_png_counts(tmp_path):
-    """As ImageMagick writes it."""
+def test_exif_in_a_png_text_chunk_is_used(tmp_path):
+    """ImageMagick writes EXIF in this way."""
     text, exif = PngImagePlugin.PngInfo(), EXIF.tobytes()
     text.add_text("Raw profile type exif", f"\nexif\n{len(exif):8}\n{exif.hex()}\n", zip=True)
     assert made(tmp_path, saved(tmp_path, "png", pnginfo=text)).getexif()[274] == 6
@@ -172,8 +173,8 @@ def test_a_png_keeps_its_texts_and_its_gamma(tmp_path):
     assert (info["Title"], info["gamma"], info["chromaticity"][0]) == ("A lake", 0.45455, 0.3127)
 
 
-def test_of_photoshops_resources_only_iptc_is_kept(tmp_path):
-    """The others are thumbnails, histograms, and the like."""
+def test_only_iptc_is_kept_from_photoshop_resources(tmp_path):
+    """The other resources are thumbnails, histograms and the like."""
     resources = b"".join(
         struct.pack(">4sHHI", b"8BIM", code, 0, 4) + content
         for code, content in ((0x040C, b"old!"), (0x0404, b"IPTC"))
@@ -203,7 +204,7 @@ XMP_OF_A_PHONE = b"""<x:xmpmeta xmlns:x="adobe:ns:meta/">
         (b"", b'<box:Directory><rdf:Seq><rdf:li box:Mime="video/mp4"/>\n</rdf:Seq></box:Directory>'),
     ],
 )
-def test_a_video_behind_a_photo_is_cut_off_and_not_announced(tmp_path, attributes, elements):
+def test_motion_photo_loses_its_video_and_the_xmp_about_it(tmp_path, attributes, elements):
     path = saved(tmp_path, "jpg", xmp=XMP_OF_A_PHONE % (attributes, elements))
     path.write_bytes(path.read_bytes() + b"a video")
     new = made(tmp_path, path)
@@ -219,14 +220,14 @@ OF_THE_OLD_LEVELS = {280: 3, 281: 200, 42112: "<GDALMetadata/>", 42113: "0"}
 
 
 def tags(values):
-    made = TiffImagePlugin.ImageFileDirectory_v2()
+    directory = TiffImagePlugin.ImageFileDirectory_v2()
     for tag, value in values.items():
-        made[tag] = value
-    return made
+        directory[tag] = value
+    return directory
 
 
 @pytest.mark.parametrize("compression", ["raw", "tiff_lzw"])
-def test_a_tiff_keeps_the_same_however_it_is_compressed(tmp_path, compression):
+def test_tiff_keeps_the_same_tags_with_or_without_compression(tmp_path, compression):
     text = "ImageJ=1.53t\nunit=micron\nmin=3.0\nmax=200.0\n"
     info = tags(GEO | OF_THE_OLD_LEVELS | {270: text, 305: "a program", 296: 3, 282: 118.0, 283: 118.0})
     new = made(tmp_path, saved(tmp_path, "tiff", compression=compression, tiffinfo=info))
@@ -236,13 +237,13 @@ def test_a_tiff_keeps_the_same_however_it_is_compressed(tmp_path, compression):
     assert not OF_THE_OLD_LEVELS.keys() & set(new.tag_v2)
 
 
-def test_a_big_endian_tiff_keeps_its_order_and_its_tags(tmp_path):
+def test_big_endian_tiff_keeps_its_byte_order_and_tags(tmp_path):
     tifffile = pytest.importorskip("tifffile")
     path, levels = tmp_path / "in.tiff", GREY.astype(np.uint16) * 100
     for compression in (None, "zlib"):
         tifffile.imwrite(path, levels, byteorder=">", description="a lake", compression=compression)
-        done = run(JOB, path, tmp_path)
-        np.testing.assert_array_equal(pixels(done.out), equalized(levels))
-        assert done.out.read_bytes()[:2] == b"MM"
-        with tifffile.TiffFile(done.out) as new:
+        job_run = run(JOB, path, tmp_path)
+        np.testing.assert_array_equal(pixels(job_run.out), equalized(levels))
+        assert job_run.out.read_bytes()[:2] == b"MM"
+        with tifffile.TiffFile(job_run.out) as new:
             assert new.pages[0].description == "a lake"

@@ -1,4 +1,4 @@
-"""What the tags and segments of a file say decides what its pixels are, whatever wrote it."""
+"""These tests check that pixels are interpreted by a file's tags and segments, whichever program wrote it."""
 
 import io
 import re
@@ -30,6 +30,7 @@ GREY = LEVELS[..., 0]
 
 
 def refused(content, folder):
+    """Assert that the job refuses the file, and return the message."""
     path = folder / "in"
     path.write_bytes(content)
     with pytest.raises(Unusable) as caught:
@@ -38,7 +39,7 @@ def refused(content, folder):
 
 
 def made(content, folder):
-    """The output's pixels, as another library than Pillow reads them."""
+    """Run the job and return the output's pixels, as read by a library other than Pillow."""
     path = folder / "in"
     path.write_bytes(content)
     out = run(JOB, path, folder).out
@@ -52,50 +53,51 @@ def tiff(levels, **options):
 
 
 def test_no_kind_of_tiff_comes_out_wrong_or_is_called_damaged():
-    """One of each 499; the next test has more."""
+    """This test samples one kind in 499. The next test covers more."""
     found = endings(islice(every_kind(), 0, None, 499))
     assert {ending.said for ending in found.values()} == {"exact", "refused"}
 
 
 @pytest.mark.whole
 @pytest.mark.timeout(900)
-def test_the_page_of_pictures_says_what_becomes_of_every_kind():
-    """Of what the page calls always refused, whatever else it is, one of each 17."""
+def test_pictures_page_matches_the_result_for_every_kind():
+    """Of the kinds with a feature that the page lists as always refused, only one in 17 is tried."""
     page = pictures.PAGE.read_text(encoding="utf-8")
     always = page.partition("<!-- refused -->")[2].partition("<!-- end -->")[0].replace("\n  ", " ")
     never = set(re.split("; |: |\n", always))
     every = enumerate(every_kind())
     found = endings(kind for at, kind in every if at % 17 == 0 or never.isdisjoint(astuple(kind)))
 
-    said = [ending.said for ending in found.values()]
-    assert set(said) == {"exact", "refused"}
+    outcomes = [ending.said for ending in found.values()]
+    assert set(outcomes) == {"exact", "refused"}
     tables = pictures.swept(found)
-    assert f" kinds: {said.count('exact'):,} exact, " in page
+    assert f" kinds: {outcomes.count('exact'):,} exact, " in page
     del tables["counts"]
     assert pictures.regenerated(page, tables) == page, "stale: python -m docs.generate.pictures"
 
 
-def test_the_page_of_pictures_has_the_rule_of_what_is_kept():
+def test_pictures_page_lists_the_metadata_that_is_kept():
     page = pictures.PAGE.read_text(encoding="utf-8")
     assert pictures.regenerated(page, pictures.kept()) == page, "stale: python -m docs.generate.pictures"
 
 
 @pytest.mark.parametrize("order", "<>")
 @pytest.mark.parametrize("compression", [None, "lzw"])
-def test_one_picture_stored_in_two_ways_comes_out_the_same(tmp_path, order, compression):
-    """White can be the highest level or the lowest."""
-    one = tiff(GREY, photometric="minisblack", compression=compression, byteorder=order)
-    other = tiff(65535 - GREY, photometric="miniswhite", compression=compression, byteorder=order)
-    np.testing.assert_array_equal(made(one, tmp_path), equalized(GREY))
-    np.testing.assert_array_equal(made(other, tmp_path), equalized(GREY))
+def test_min_is_black_and_min_is_white_give_the_same_result(tmp_path, order, compression):
+    """A TIFF can store white as the highest level or as the lowest."""
+    min_is_black = tiff(GREY, photometric="minisblack", compression=compression, byteorder=order)
+    min_is_white = tiff(65535 - GREY, photometric="miniswhite", compression=compression, byteorder=order)
+    np.testing.assert_array_equal(made(min_is_black, tmp_path), equalized(GREY))
+    np.testing.assert_array_equal(made(min_is_white, tmp_path), equalized(GREY))
     seen = [
-        np.asarray(Image.open(io.BytesIO(JOB.preview(io.BytesIO(each), 20))), int) for each in (one, other)
+        np.asarray(Image.open(io.BytesIO(JOB.preview(io.BytesIO(content), 20))), int)
+        for content in (min_is_black, min_is_white)
     ]
     assert np.abs(seen[0] - seen[1]).max() <= 2  # rounding
 
 
 def without_its_first_strip(levels):
-    """As GDAL leaves out what is empty (SPARSE_OK)."""
+    """Return a TIFF whose first strip is missing, as GDAL omits empty strips (SPARSE_OK)."""
     content = bytearray(tiff(levels, rowsperstrip=8))
     with tifffile.TiffFile(io.BytesIO(content)) as file:
         for tag in ("StripOffsets", "StripByteCounts"):
@@ -116,14 +118,14 @@ def without_its_first_strip(levels):
     ],
     ids=lambda part: part if isinstance(part, str) else "",
 )
-def test_a_kind_that_cannot_be_read_right_is_named(tmp_path, content, kind):
+def test_unsupported_kind_is_named_in_the_refusal(tmp_path, content, kind):
     answer = refused(content, tmp_path)
     assert "is of a kind that can't be equalized" in answer
     assert kind in answer
 
 
-def test_a_palette_may_have_8_bits_a_colour(tmp_path):
-    """TIFF has 16, but some writers don't know."""
+def test_palette_may_have_8_bits_per_colour(tmp_path):
+    """TIFF specifies 16 bits, but some programs write 8."""
     levels, colours = (GREY >> 8).astype(np.uint8), RANDOM.integers(0, 256, (3, 256))
     content = tiff(levels, photometric="palette", colormap=colours.astype(np.uint16))
     expected = equalized_colour(colours.T[levels].astype(np.uint8))
@@ -138,7 +140,7 @@ def test_a_cameras_raw_picture_is_not_taken_for_its_thumbnail(tmp_path):
     assert "a camera's raw picture" in refused(out.getvalue(), tmp_path)
 
 
-def test_a_reduced_copy_or_a_mask_is_no_page(tmp_path):
+def test_reduced_copy_or_mask_does_not_count_as_a_page(tmp_path):
     page = {"data": GREY, "compression": "lzw"}
     copy = {"data": GREY[::2, ::2], "subfiletype": 1}
     mask = {"data": GREY > 9_000, "subfiletype": 4, "photometric": 4}
@@ -165,7 +167,7 @@ def test_a_transparent_level_of_few_bits_becomes_alpha(tmp_path, bits):
 
 
 @pytest.mark.parametrize("channels", [2, 3, 4])
-def test_a_png_of_16_bits_stays_one(tmp_path, channels):
+def test_png_of_16_bits_keeps_its_depth(tmp_path, channels):
     levels, colours = LEVELS[..., :channels].copy(), 1 if channels == 2 else 3
     new = made(bytes(imagecodecs.png_encode(levels)), tmp_path)
     expected = (equalized if colours == 1 else equalized_colour)(levels[..., :colours])
@@ -194,8 +196,8 @@ def jpeg(**options):
     return out.getvalue()
 
 
-def test_a_phones_photo_with_a_video_behind_it_is_equalized(tmp_path):
-    """In which bytes as of a scan's beginning stand by chance."""
+def test_jpeg_with_an_appended_video_is_equalized(tmp_path):
+    """The video happens to contain bytes that look like start-of-scan markers."""
     video = b"\0\0\0\x18ftypmp42" + b"\xff\xda\0\2" * 200
     np.testing.assert_array_equal(made(jpeg() + video, tmp_path), made(jpeg(), tmp_path))
 

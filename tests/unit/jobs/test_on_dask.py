@@ -1,4 +1,4 @@
-"""Jobs on Dask: the same bytes as in one process without it."""
+"""These tests check that a job gives the same bytes on Dask as in a single process."""
 
 import subprocess
 import sys
@@ -20,7 +20,7 @@ needs_dask = pytest.mark.skipif(
 
 
 def on_dask(*arguments, before=""):
-    """The command; ``before`` is run first in its process."""
+    """Run `python -m app.jobs.on_dask`. The code in `before` runs first, in the same process."""
     module = "app.jobs.on_dask"
     start = f"import runpy, sys; {before}; runpy.run_module({module!r}, run_name='__main__')"
     command = ["-c", start] if before else ["-m", module]
@@ -29,7 +29,7 @@ def on_dask(*arguments, before=""):
 
 @contextmanager
 def a_cluster(folder, python_path):
-    """Two workers, started elsewhere than here; the scheduler's address."""
+    """Start a Dask cluster of two workers in `folder`, and yield the scheduler's address."""
     script = folder / "cluster.py"
     script.write_text(
         "import sys; from distributed import LocalCluster\n"
@@ -63,15 +63,15 @@ def test_a_job_gives_the_same_bytes_on_dask(tmp_path):
             source, out = tmp_path / job, tmp_path / f"{job}.out"
             source.write_bytes(data)
             expected = run(jobs.find(job), source, tmp_path / f"{job}-alone", size).out.read_bytes()
-            done = on_dask(job, source, out, *where)
-            assert (done.returncode, done.stderr) == (0, "")
+            process = on_dask(job, source, out, *where)
+            assert (process.returncode, process.stderr) == (0, "")
             assert out.read_bytes() == expected
 
 
 @needs_dask
 @pytest.mark.whole
-def test_the_file_that_a_job_writes_has_its_extension(tmp_path):
-    """By which Pillow knows what to write."""
+def test_output_file_has_the_extension_of_the_job(tmp_path):
+    """Pillow chooses the format by the extension."""
     (tmp_path / "text").write_text("some words", encoding="utf-8")
     job = "from app.jobs.wordcount import WordCount as job"
     patch = f"{job}; job.finish = lambda *given: given[-1].write_text(given[-1].suffix)"
@@ -80,14 +80,15 @@ def test_the_file_that_a_job_writes_has_its_extension(tmp_path):
 
 
 def failure(*arguments):
-    done = on_dask(*arguments)
-    assert (done.returncode, done.stderr.count("\n")) == (1, 1), done.stderr
-    return done.stderr
+    """Assert that the command fails with status 1 and one line on stderr, and return that line."""
+    process = on_dask(*arguments)
+    assert (process.returncode, process.stderr.count("\n")) == (1, 1), process.stderr
+    return process.stderr
 
 
 @needs_dask
 @pytest.mark.whole
-def test_what_cant_be_done_on_dask_is_one_line_and_leaves_nothing(tmp_path):
+def test_failure_on_dask_prints_one_line_and_leaves_no_output(tmp_path):
     source, out = tmp_path / "source", tmp_path / "out"
     source.write_bytes(b"no picture")
     assert "equalize takes one TIFF" in failure("equalize", source, out)
@@ -103,14 +104,14 @@ def test_what_cant_be_done_on_dask_is_one_line_and_leaves_nothing(tmp_path):
 
 @needs_dask
 @pytest.mark.whole
-def test_it_is_measured_beside_the_workers(ensemble):
+def test_benchmark_measures_both_dask_and_the_workers(ensemble):
     last = typed(f"{sys.executable} -m docs.beside_dask --quick", {"ZK_HOSTS": ensemble.hosts})
     assert last.count("tasks/s") == 2
 
 
 def test_without_dask_one_line_says_how_to_get_it(tmp_path):
-    done = on_dask("equalize", "a", "b", before="sys.modules['distributed'] = None")
-    assert (done.returncode, done.stderr) == (
+    process = on_dask("equalize", "a", "b", before="sys.modules['distributed'] = None")
+    assert (process.returncode, process.stderr) == (
         2,
         f"on_dask: Dask is missing: {place.python()} -m pip install distributed\n",
     )

@@ -1,4 +1,4 @@
-"""Whatever is sent, it is equalized or refused in one sentence: nothing else is raised, and nothing hangs."""
+"""These tests check that any input is equalized or refused in one sentence, with no other error or hang."""
 
 import errno
 import io
@@ -58,6 +58,7 @@ def put(content, folder, name="picture.png"):
 
 
 def refusal(action):
+    """Assert that `action` raises `Unusable` with a plain one-line message, and return the exception."""
     with pytest.raises(Unusable) as caught:
         action()
     assert "\n" not in str(caught.value)
@@ -66,15 +67,15 @@ def refusal(action):
 
 
 def refused_at_once(content, folder):
-    """What `check` says; `split`, which doesn't rely on it, says the same."""
+    """Return the error that `check` raises. Assert that `split` raises the same one by itself."""
     path = put(content, folder)
-    answer = refusal(lambda: JOB.check(path))
+    error = refusal(lambda: JOB.check(path))
     again = refusal(lambda: JOB.split(path, folder / "array", 16))
-    assert (str(answer), answer.unknown_format) == (str(again), again.unknown_format)
-    return answer
+    assert (str(error), error.unknown_format) == (str(again), again.unknown_format)
+    return error
 
 
-# --- what it is ---------------------------------------------------------------------------------------------
+# --- format detection ---------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -94,27 +95,27 @@ def refused_at_once(content, folder):
         (bytes(100), "of an unknown kind"),
     ],
 )
-def test_what_is_no_picture_of_ours_is_named_whatever_it_is_called(tmp_path, content, kind):
-    answer = refused_at_once(content, tmp_path)
-    assert answer.unknown_format
-    assert JOB.refusal(answer) == f"the file is {kind}; equalize takes one TIFF, PNG, JPEG or HEIC"
+def test_unsupported_format_is_named_regardless_of_the_file_name(tmp_path, content, kind):
+    error = refused_at_once(content, tmp_path)
+    assert error.unknown_format
+    assert JOB.refusal(error) == f"the file is {kind}; equalize takes one TIFF, PNG, JPEG or HEIC"
 
 
 def test_an_empty_file_is_refused(tmp_path):
-    answer = refused_at_once(b"", tmp_path)
-    assert (str(answer), answer.unknown_format) == ("the file is empty", False)
+    error = refused_at_once(b"", tmp_path)
+    assert (str(error), error.unknown_format) == ("the file is empty", False)
 
 
 @pytest.mark.parametrize(("kind", "extension"), [("TIFF", ".tiff"), ("PNG", ".png"), ("JPEG", ".jpg")])
-def test_the_content_says_what_it_is_and_not_the_name(tmp_path, kind, extension):
+def test_format_is_detected_by_content_and_not_by_name(tmp_path, kind, extension):
     assert JOB.check(put(FILES[kind], tmp_path, "text.txt")) == extension
 
 
 @pytest.mark.parametrize(("mode", "kind"), [("F", "32-bit floating-point"), ("I", "32-bit signed")])
 def test_a_kind_that_cannot_be_equalized_is_named(tmp_path, mode, kind):
-    answer = refused_at_once(encoded("TIFF", mode), tmp_path)
-    assert f"of a kind that can't be equalized (grey, {kind})" in str(answer)
-    assert not answer.unknown_format
+    error = refused_at_once(encoded("TIFF", mode), tmp_path)
+    assert f"of a kind that can't be equalized (grey, {kind})" in str(error)
+    assert not error.unknown_format
 
 
 @pytest.mark.parametrize(
@@ -129,7 +130,7 @@ def test_more_than_one_frame_is_refused(tmp_path, kind, frames, many):
 
 
 @pytest.mark.parametrize("name", FILES)
-def test_to_check_a_picture_nothing_is_decoded(tmp_path, monkeypatch, name):
+def test_check_does_not_decode_the_picture(tmp_path, monkeypatch, name):
     def decode(*_):
         raise AssertionError("decoded")
 
@@ -138,17 +139,18 @@ def test_to_check_a_picture_nothing_is_decoded(tmp_path, monkeypatch, name):
     assert JOB.check(put(FILES[name], tmp_path)) == equalize._EXTENSIONS.get(name.split(",")[0], ".jpg")
 
 
-# --- how large it is ----------------------------------------------------------------------------------------
+# --- size limits --------------------------------------------------------------------------------------------
 
 
 def png_claiming(width, height, colour=0):
-    """A few bytes. Colour 0 is grey, 2 is RGB."""
+    """Return a tiny PNG whose header claims this size. Colour type 0 is grey, and 2 is RGB."""
     header = struct.pack(">IIBBBBB", width, height, 8, colour, 0, 0, 0)
     data = chunk(b"IDAT", zlib.compress(bytes(100)))
     return b"\x89PNG\r\n\x1a\n" + chunk(b"IHDR", header) + data + chunk(b"IEND", b"")
 
 
 def jpeg_claiming(width, height, mode="L"):
+    """Return a tiny JPEG whose header claims this size."""
     content = bytearray(encoded("JPEG", mode))
     at = content.index(b"\xff\xc0")
     content[at + 5 : at + 9] = struct.pack(">HH", height, width)
@@ -156,7 +158,7 @@ def jpeg_claiming(width, height, mode="L"):
 
 
 def tiff_claiming(width, height, **tags):
-    """With further tags, by number: ``t322=...``."""
+    """Return a tiny TIFF whose header claims this size. Further tags are given by number: ``t322=...``."""
     ifd = TiffImagePlugin.ImageFileDirectory_v2()
     ifd[256], ifd[257], ifd[258], ifd[259], ifd[262], ifd[277] = width, height, (8,), 1, 1, 1
     ifd[273], ifd[278], ifd[279] = 8, height, 100
@@ -173,22 +175,22 @@ CLAIMS = {"TIFF": tiff_claiming, "PNG": png_claiming, "JPEG": jpeg_claiming}
 @pytest.mark.parametrize("kind", CLAIMS)
 def test_a_header_that_claims_too_many_pixels_is_refused_with_the_numbers(tmp_path, kind):
     side = 60_000 if kind == "JPEG" else 100_000
-    answer = refused_at_once(CLAIMS[kind](side, side), tmp_path)
-    assert f"{side:,} x {side:,} pixels: {MOST_PIXELS:,}" in str(answer)
-    assert not answer.unknown_format
+    error = refused_at_once(CLAIMS[kind](side, side), tmp_path)
+    assert f"{side:,} x {side:,} pixels: {MOST_PIXELS:,}" in str(error)
+    assert not error.unknown_format
 
 
-def test_a_phones_photo_of_50_megapixels_is_taken(tmp_path):
+def test_photo_of_50_megapixels_is_accepted(tmp_path):
     assert JOB.check(put(jpeg_claiming(8_192, 6_144, "RGB"), tmp_path)) == ".jpg"
 
 
-def test_the_most_pixels_are_taken_and_one_row_more_is_not(tmp_path):
+def test_pixel_limit_is_accepted_and_one_more_row_is_refused(tmp_path):
     for colour, most in ((0, MOST_PIXELS), (2, MOST_COLOUR_PIXELS)):
         rows = most // 10_000
         assert JOB.check(put(png_claiming(10_000, rows, colour), tmp_path)) == ".png"
-        answer = str(refused_at_once(png_claiming(10_000, rows + 1, colour), tmp_path))
-        assert f"{most:,}" in answer
-        assert answer.endswith("scale it down")
+        error = str(refused_at_once(png_claiming(10_000, rows + 1, colour), tmp_path))
+        assert f"{most:,}" in error
+        assert error.endswith("scale it down")
 
 
 def test_a_tile_larger_than_its_picture_is_refused(tmp_path):
@@ -202,14 +204,14 @@ def test_a_picture_without_width_or_height_is_refused(tmp_path, kind):
         refused_at_once(CLAIMS[kind](*size), tmp_path)
 
 
-def test_a_jpeg_that_would_be_decoded_for_ever_is_refused(tmp_path):
+def test_jpeg_with_too_many_scans_is_refused(tmp_path):
     content = FILES["JPEG, RGB"]
     scan = content[content.rindex(b"\xff\xda") : -2]
     path = put(content[:-2] + scan * 200 + content[-2:], tmp_path)
     assert "scans" in str(refusal(lambda: JOB.split(path, tmp_path / "array", 16)))
 
 
-# --- whether it is whole ------------------------------------------------------------------------------------
+# --- damaged files ------------------------------------------------------------------------------------------
 
 
 @pytest.mark.filterwarnings("ignore::UserWarning")  # Pillow's, of what it finds damaged
@@ -218,9 +220,9 @@ def test_a_jpeg_that_would_be_decoded_for_ever_is_refused(tmp_path):
 def test_a_truncated_picture_is_refused(tmp_path, name, kept):
     content = FILES[name]
     path = put(content[: int(len(content) * kept)], tmp_path)
-    answer = refusal(lambda: run(JOB, path, tmp_path))
-    assert str(answer) == f"the {name.split(',')[0]} is truncated or damaged"
-    assert not answer.unknown_format
+    error = refusal(lambda: run(JOB, path, tmp_path))
+    assert str(error) == f"the {name.split(',')[0]} is truncated or damaged"
+    assert not error.unknown_format
 
 
 @pytest.mark.parametrize("kind", ["PNG", "PNG, RGBA"])
@@ -238,7 +240,9 @@ def test_a_heic_with_damaged_pixels_is_reported_as_damaged(tmp_path):
 
 @pytest.mark.parametrize("behind", [False, True])
 @pytest.mark.parametrize(("damaged_kind", "is_taken"), [(b"tEXt", True), (b"tIME", True), (b"tRNS", False)])
-def test_what_is_damaged_beside_a_pngs_pixels_is_left_out(tmp_path, damaged_kind, is_taken, behind):
+def test_damaged_png_metadata_is_dropped_unless_it_affects_the_pixels(
+    tmp_path, damaged_kind, is_taken, behind
+):
     content, at = encoded("PNG", "RGB"), -12 if behind else 33
     damaged_chunk = chunk(damaged_kind, b"Title\0A")[:-1] + b"?"
     path = put(content[:at] + damaged_chunk + chunk(b"tEXt", b"Artist\0Ada") + content[at:], tmp_path)
@@ -251,13 +255,13 @@ def test_what_is_damaged_beside_a_pngs_pixels_is_left_out(tmp_path, damaged_kind
 
 def test_a_png_that_xcode_has_packed_is_named(tmp_path):
     content = encoded("PNG")
-    answer = refused_at_once(content[:8] + chunk(b"CgBI", bytes(4)) + content[8:], tmp_path)
-    assert "Xcode has packed" in str(answer)
+    error = refused_at_once(content[:8] + chunk(b"CgBI", bytes(4)) + content[8:], tmp_path)
+    assert "Xcode has packed" in str(error)
 
 
 @pytest.mark.parametrize(("kind", "place"), [(TiffTags.RATIONAL, None), (TiffTags.SIGNED_LONG, -8)])
-def test_pixels_at_an_impossible_place_are_refused(tmp_path, kind, place):
-    """A fraction, which stands at the file's end, or a negative number."""
+def test_impossible_strip_offset_is_refused(tmp_path, kind, place):
+    """The offset is a fraction, stored at the end of the file, or a negative number."""
     content = bytearray(FILES["TIFF"]) + struct.pack("<II", 17, 2)
     entry = content.index(struct.pack("<H", TiffImagePlugin.STRIPOFFSETS))
     struct.pack_into("<HIi", content, entry + 2, kind, 1, len(content) - 8 if place is None else place)
@@ -268,7 +272,10 @@ def test_pixels_at_an_impossible_place_are_refused(tmp_path, kind, place):
 
 
 def damaged(content, chance):
-    """A PNG's checksums are good, as a hostile sender would make them, so that the damage gets past them."""
+    """Return the file with random damage. A PNG gets valid checksums, as a hostile sender would give it.
+
+    The damage then reaches the code behind the checksum test.
+    """
     if not content.startswith(b"\x89PNG"):
         return hurt(content, chance)
     parts = list(chunks(io.BytesIO(content), 1 << 20))
@@ -278,15 +285,15 @@ def damaged(content, chance):
 
 
 def hurt(content, chance):
-    """Some bytes changed, removed or doubled; mostly early ones, where the structure is."""
-    made = bytearray(content)
+    """Change, remove or duplicate a few bytes, mostly near the start, where the file's structure is."""
+    result = bytearray(content)
     for _ in range(chance.randint(1, 4)):
-        at = int(len(made) * chance.random() ** 2)
-        few = bytes(made[at : at + chance.randint(1, 8)])
+        at = int(len(result) * chance.random() ** 2)
+        few = bytes(result[at : at + chance.randint(1, 8)])
         flipped = bytes(byte ^ (1 << chance.randrange(8)) for byte in few)
         zeros, ones = bytes(len(few)), b"\xff" * len(few)
-        made[at : at + len(few)] = chance.choice([b"", few + few, zeros, ones, flipped])
-    return bytes(made)
+        result[at : at + len(few)] = chance.choice([b"", few + few, zeros, ones, flipped])
+    return bytes(result)
 
 
 @pytest.mark.filterwarnings("ignore")  # Pillow's, of what it finds damaged
@@ -304,10 +311,10 @@ def test_a_damaged_picture_is_equalized_or_refused(tmp_path, name):
     assert refused > 5
 
 
-# --- whose fault it is --------------------------------------------------------------------------------------
+# --- errors outside the pixels ------------------------------------------------------------------------------
 
 
-def test_a_full_disk_a_missing_file_or_too_little_memory_is_not_the_pictures_fault(tmp_path, monkeypatch):
+def test_disk_and_memory_errors_are_not_blamed_on_the_picture(tmp_path, monkeypatch):
     full = Mock(side_effect=OSError(errno.ENOSPC, "No space left on device"))
     monkeypatch.setattr(decoding.Decoded, "rows", full)
     with pytest.raises(OSError, match="No space"):
@@ -327,13 +334,13 @@ def test_metadata_that_cannot_be_written_is_dropped_and_the_picture_is_not(tmp_p
         assert "exif" not in new.info
 
 
-def test_a_resolution_that_none_can_have_is_dropped(tmp_path):
+def test_impossible_resolution_is_dropped(tmp_path):
     inches, centimetres = b"JFIF\0\1\1\1", b"JFIF\0\1\1\2"
     content = encoded("JPEG", "L", dpi=(60_000, 60_000)).replace(inches, centimetres)
     with Image.open(run(JOB, put(content, tmp_path), tmp_path).out) as new:
         assert "dpi" not in new.info
 
 
-def test_without_its_package_a_heic_is_refused_with_what_to_do(tmp_path, monkeypatch):
+def test_heic_is_refused_with_advice_if_its_package_is_missing(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "pi_heif.as_plugin", None)
     assert "send a JPEG" in str(refused_at_once(FILES["HEIC"], tmp_path))

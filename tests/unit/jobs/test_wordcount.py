@@ -1,4 +1,4 @@
-"""Words are counted the same however a text is cut; and no text is ever cut within a character or a word."""
+"""These tests check that word counts do not depend on the split, which never cuts a character or a word."""
 
 import json
 import tracemalloc
@@ -13,8 +13,8 @@ from app.jobs.job import Unusable
 from app.jobs.wordcount import JOB, words
 from tests.unit.jobs.local import pieces, run
 
-# Letters of one to four bytes, of scripts without spaces, marks, what is unseen, what may stand in a word,
-# digits, white space of one byte and of several, line ends.
+# The alphabet has letters of one to four bytes, scripts without spaces, combining marks, invisible
+# characters, punctuation that may occur in a word, digits, white space of one or more bytes, and line ends.
 ALPHABET = "aBzéß漢語ไทй𝔘Ωא\u0301\ufeff\u00ad\u200d'’\"_-.,:։。1٣ \t\v\u202f\u3000\n\r\u2028"
 SCRIPTS = Path(__file__).parent / "scripts"  # texts, and what scripts/count.mjs counts in them
 TEXTS = st.text(st.sampled_from(ALPHABET), min_size=1, max_size=200)
@@ -27,10 +27,12 @@ def put(text, folder):
 
 
 def counted(done):
+    """Return the word counts from the output of a job."""
     return json.loads(done.out.read_text(encoding="utf-8"))["words"]
 
 
 def refusal(text, folder):
+    """Assert that the job refuses the text, and return the exception."""
     with pytest.raises(Unusable) as caught:
         run(JOB, put(text, folder), folder)
     return caught.value
@@ -58,7 +60,7 @@ def refusal(text, folder):
         ("ᠮᠣᠩᠭᠣᠯ\u202fᠤᠨ", ["ᠮᠣᠩᠭᠣᠯ\u202fᠤᠨ"]),
     ],
 )
-def test_words_are_letters_and_digits_with_what_belongs_to_them(text, expected):
+def test_text_is_split_into_normalized_words(text, expected):
     assert words(text) == expected
 
 
@@ -68,47 +70,43 @@ def test_a_full_stop_of_any_script_ends_a_word(full_stop):
 
 
 @pytest.mark.parametrize("text", sorted(SCRIPTS.glob("*.txt")), ids=lambda text: text.stem)
-def test_the_words_of_ten_scripts_are_those_that_icu_finds_in_node(text, tmp_path):
+def test_words_of_ten_scripts_match_icu_in_node(text, tmp_path):
     expected = json.loads((SCRIPTS / "counted.json").read_text(encoding="utf-8"))[text.name]
     assert counted(run(JOB, text, tmp_path)) == expected
 
 
 def test_the_result_has_the_most_frequent_word_first_and_the_total(tmp_path):
-    done = run(JOB, put("b a c a\nb d a\n", tmp_path), tmp_path, chunk_size=1)
-    assert list(counted(done).items()) == [("a", 3), ("b", 2), ("c", 1), ("d", 1)]
-    assert json.loads(done.out.read_text(encoding="utf-8"))["total"] == 7
-    assert done.out.suffix == ".json"
+    job_run = run(JOB, put("b a c a\nb d a\n", tmp_path), tmp_path, chunk_size=1)
+    assert list(counted(job_run).items()) == [("a", 3), ("b", 2), ("c", 1), ("d", 1)]
+    assert json.loads(job_run.out.read_text(encoding="utf-8"))["total"] == 7
+    assert job_run.out.suffix == ".json"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
-def test_a_text_that_windows_has_saved_with_a_byte_order_mark_is_counted(tmp_path, encoding):
+def test_text_with_a_byte_order_mark_is_counted(tmp_path, encoding):
     text = "\ufeffGrüße, 𝔘\r\nGrüße\r\n".encode(encoding)
     assert counted(run(JOB, put(text, tmp_path), tmp_path, chunk_size=1)) == {"grüße": 2, "𝔘": 1}
 
 
 @given(text=TEXTS, chunk_size=st.integers(1, 12), most_bytes=st.integers(16, 64))
-def test_the_counts_are_those_of_the_whole_text_however_it_is_cut(
-    tmp_path_factory, text, chunk_size, most_bytes
-):
+def test_counts_do_not_depend_on_the_split(tmp_path_factory, text, chunk_size, most_bytes):
     folder = tmp_path_factory.mktemp("run")
     path = put(text, folder)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(wordcount, "MOST_PIECE_BYTES", most_bytes)
         try:
-            done = run(JOB, path, folder, chunk_size)
+            job_run = run(JOB, path, folder, chunk_size)
         except Unusable as refused:
             assume("without a space" not in str(refused))
             raise
-    assert counted(done) == Counter(words(text))
-    cut = [bytes(piece) for piece in pieces(path, done.split)]
+    assert counted(job_run) == Counter(words(text))
+    cut = [bytes(piece) for piece in pieces(path, job_run.split)]
     assert b"".join(cut) == path.read_bytes()
     assert all(len(piece) <= most_bytes and piece.count(b"\n") <= chunk_size for piece in cut)
     "".join(piece.decode() for piece in cut)  # each is text
 
 
-def test_pieces_have_as_many_lines_as_asked_for_and_fewer_where_these_have_too_many_bytes(
-    tmp_path, monkeypatch
-):
+def test_pieces_have_the_requested_lines_up_to_the_byte_limit(tmp_path, monkeypatch):
     monkeypatch.setattr(wordcount, "MOST_PIECE_BYTES", 100)
     path = put("a b c d e f g h\n" * 10 + "the last without an end", tmp_path)
     for chunk_size, lines in ((4, [4, 4, 2]), (1_000, [6, 4])):
@@ -117,16 +115,17 @@ def test_pieces_have_as_many_lines_as_asked_for_and_fewer_where_these_have_too_m
 
 
 @pytest.mark.parametrize("between", [" ", "。", "\u3000", "—", ",", "\u00a0\u0301"])
-def test_a_long_line_is_cut_between_its_words_with_or_without_white_space(tmp_path, monkeypatch, between):
+def test_long_line_is_split_between_words_even_without_white_space(tmp_path, monkeypatch, between):
     text = between.join(f"語e\u0301{number}" for number in range(300))
     monkeypatch.setattr(wordcount, "MOST_PIECE_BYTES", 100)
-    done = run(JOB, put(text, tmp_path), tmp_path)
-    assert len(done.split.pieces) > 10
-    assert counted(done) == Counter(words(text))
+    job_run = run(JOB, put(text, tmp_path), tmp_path)
+    assert len(job_run.split.pieces) > 10
+    assert counted(job_run) == Counter(words(text))
 
 
 @pytest.mark.parametrize("marks", ["\u0301\u0316", "\u0316\u0301", "\u0344"])
-def test_a_letter_with_very_many_marks_is_one_word_and_takes_no_longer_than_others(marks):
+def test_letter_with_very_many_combining_marks_is_one_word(marks):
+    """Such a word must not take much longer than other text of its length."""
     assert words(f"a{marks * 160_000} b") == [f"a{marks * 160_000}", "b"]
 
 
@@ -137,12 +136,12 @@ def test_a_text_that_has_no_place_to_be_cut_is_refused(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("text", ["word\n" * 201, "\n" * 500, "ab c " * 225 + "\n" * 200])
-def test_no_text_is_cut_into_more_than_the_most_pieces(tmp_path, monkeypatch, text):
+def test_number_of_pieces_is_limited(tmp_path, monkeypatch, text):
     monkeypatch.setattr(wordcount, "MOST_PIECES", 100)
     monkeypatch.setattr(wordcount, "MOST_PIECE_BYTES", 4)
-    done = run(JOB, put(text, tmp_path), tmp_path, chunk_size=1)
-    assert 25 < len(done.split.pieces) <= 100
-    assert counted(done) == Counter(words(text))
+    job_run = run(JOB, put(text, tmp_path), tmp_path, chunk_size=1)
+    assert 25 < len(job_run.split.pieces) <= 100
+    assert counted(job_run) == Counter(words(text))
 
 
 def test_the_text_is_never_in_memory_as_a_whole(tmp_path, monkeypatch):
@@ -158,10 +157,10 @@ def test_the_text_is_never_in_memory_as_a_whole(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("content", [b"ID3\4\0\0\x80", b"\0\0", b"caf\xe9 au lait", b"\xff\xfe", b"\xe2\x82"])
-def test_what_is_no_text_in_utf_8_is_an_unknown_format(tmp_path, content):
-    answer = refusal(content, tmp_path)
-    assert answer.unknown_format
-    assert str(answer).startswith("the file is no text")
+def test_invalid_utf_8_is_an_unknown_format(tmp_path, content):
+    error = refusal(content, tmp_path)
+    assert error.unknown_format
+    assert str(error).startswith("the file is no text")
 
 
 @pytest.mark.parametrize(
@@ -175,21 +174,21 @@ def test_what_is_no_text_in_utf_8_is_an_unknown_format(tmp_path, content):
         (b"\xff\xd8\xff\xe0", "a JPEG"),
     ],
 )
-def test_a_document_that_is_no_plain_text_is_named_also_where_it_is_ascii(tmp_path, content, kind):
-    answer = refusal(content, tmp_path)
-    assert answer.unknown_format
-    assert JOB.refusal(answer) == f"the file is {kind}; wordcount takes plain text, saved in UTF-8"
+def test_other_document_formats_are_named_even_if_they_are_ascii(tmp_path, content, kind):
+    error = refusal(content, tmp_path)
+    assert error.unknown_format
+    assert JOB.refusal(error) == f"the file is {kind}; wordcount takes plain text, saved in UTF-8"
 
 
 @pytest.mark.parametrize("content", [b"\xff", b"\0", b"\xe2\x82"])
-def test_a_text_that_goes_wrong_later_is_refused_too(tmp_path, content):
+def test_invalid_bytes_late_in_a_text_are_refused(tmp_path, content):
     path = put(b"line\n" * 20_000 + content, tmp_path)
     assert JOB.check(path) == ".json"
     assert refusal(path.read_bytes(), tmp_path).unknown_format
 
 
 @pytest.mark.parametrize("before", range(8))
-def test_a_character_that_the_look_at_the_beginning_cuts_is_no_mistake(tmp_path, before):
+def test_check_accepts_a_character_cut_off_by_the_end_of_its_sample(tmp_path, before):
     for letter in "aé漢𝔘":
         assert JOB.check(put("x" * before + letter * 70_000, tmp_path)) == ".json"
 
@@ -208,7 +207,7 @@ def test_too_many_different_words_are_refused(tmp_path, monkeypatch):
 
 
 @given(counts=st.dictionaries(st.text(max_size=3), st.integers(1, 3), max_size=6), data=st.data())
-def test_results_don_t_depend_on_the_order_in_which_words_come(counts, data):
+def test_map_result_does_not_depend_on_word_order(counts, data):
     text = [word for word, count in counts.items() for _ in range(count)]
-    one, other = (" ".join(data.draw(st.permutations(text))).encode(errors="ignore") for _ in range(2))
-    assert JOB.map("counts", one, b"", {}) == JOB.map("counts", other, b"", {})
+    first, second = (" ".join(data.draw(st.permutations(text))).encode(errors="ignore") for _ in range(2))
+    assert JOB.map("counts", first, b"", {}) == JOB.map("counts", second, b"", {})

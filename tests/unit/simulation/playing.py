@@ -1,4 +1,4 @@
-"""Seeds and scenes in processes of their own; a seed also by a copy of the project's code with a patch."""
+"""These helpers run simulation seeds and scenes in separate processes, optionally on patched code."""
 
 import json
 import multiprocessing
@@ -24,7 +24,7 @@ for world, seed in json.loads(sys.argv[1]):
 
 @dataclass(frozen=True)
 class Ended:
-    """What came of a seed."""
+    """The result of running a seed."""
 
     outcome: str
     judge: str
@@ -32,21 +32,25 @@ class Ended:
 
 
 def play(*seeds, tree=TOP):
-    """Each (world, seed), in this order, up to the first that doesn't hold: what came of the last."""
+    """Run each (world, seed) in order, stop at the first that does not hold, and return the last result."""
     return Ended(*json.loads(_said(tree, "-c", _PLAY, json.dumps(seeds)).splitlines()[-1]))
 
 
 def copy_of_the_code(to):
-    """With what Python has compiled, and the times by which it knows that: or each copy is compiled anew."""
+    """Copy the project's code into the folder `to`, and return that folder.
+
+    The copy includes the bytecode and the modification times, so that Python need not compile it again.
+    """
     for part in ("app", "lab", "proof"):
         shutil.copytree(TOP / part, to / part)
     return to
 
 
 def play_patched(patch, folder, world, first):
-    """Seeds by a copy of the project's code in ``folder`` with the patch, until one breaks something.
+    """Run up to 100 seeds on a patched copy of the code in `folder`, until one does not hold.
 
-    ``first`` did; any change of the code may shift what happens in a seed, and then one after it does.
+    The seed `first` is known to have found the bug. Any change to the code can shift what happens in a
+    seed, so the following seeds are tried too.
     """
     tree = copy_of_the_code(folder)
     apply(TOP / patch, tree)
@@ -54,21 +58,25 @@ def play_patched(patch, folder, world, first):
 
 
 def scenes(module, *names):
-    """What each of a module's scenes returns, by its name; that may be followed by arguments."""
+    """Run scenes of a module, and return their results by name. A name may be followed by arguments."""
     return dict(json.loads(line) for line in _said(TOP, "-m", module.__name__, *names).splitlines())
 
 
 def answer(module, *given):
-    """In the process of a module of scenes: each is a fork, as virtual time begins once, and for good."""
+    """Run the scenes named on the command line, and print each result as a line of JSON.
+
+    Each scene runs in a forked process, because a process can start virtual time only once and cannot undo
+    it.
+    """
     for name in sys.argv[1:]:
         scene, *arguments = name.split()
         with multiprocessing.get_context("fork").Pool(1) as pool:
-            told = pool.apply(module[scene], (*arguments, *given))
-        sys.stdout.write(json.dumps([name, told]) + "\n")
+            result = pool.apply(module[scene], (*arguments, *given))
+        sys.stdout.write(json.dumps([name, result]) + "\n")
 
 
 def _said(tree, *arguments):
     environment = {**os.environ, "PYTHONPATH": str(tree), "PYTHONHASHSEED": "0"}
-    ended = python("-W", "ignore", *arguments, cwd=tree, env=environment, timeout=600)
-    assert ended.returncode == 0, ended.stderr[-2000:]
-    return ended.stdout
+    process = python("-W", "ignore", *arguments, cwd=tree, env=environment, timeout=600)
+    assert process.returncode == 0, process.stderr[-2000:]
+    return process.stdout

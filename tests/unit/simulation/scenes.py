@@ -1,4 +1,4 @@
-"""Scenes on the simulated ensemble: ``python -m tests.unit.simulation.scenes NAME ...``."""
+"""These scenes exercise the simulated ensemble: ``python -m tests.unit.simulation.scenes NAME ...``."""
 
 import random
 from functools import partial
@@ -20,9 +20,9 @@ SEED = 3
 
 
 def _stage():
-    """Three servers, and a client with a session of two seconds that nothing happens to."""
+    """Return a stage with three servers and a session timeout of two seconds, and an undisturbed client."""
     seed = SEED
-    while True:  # of a seed that has it so
+    while True:  # find a seed with these settings
         stage = SimulatedStage(Script("quorum", seed))
         if len(stage.ensemble.servers) == 3 and stage.session_s == 2.0:
             return stage, stage.connect(stage.line(), 60.0)
@@ -30,6 +30,7 @@ def _stage():
 
 
 def _ends(act):
+    """Return the result of `act` as a string, or the name of the exception that it raises."""
     try:
         return str(act())
     except (KazooException, InDoubt, *zk.NO_REPLY) as error:
@@ -45,67 +46,67 @@ def a_follower_that_is_cut_off_answers_with_what_it_has():
     follower.cut_off()
     client.set("/x", b"new")
     eventlet.sleep(0.15)  # less than it takes a server to give up
-    here = [server.nodes["/x"].data.decode() for server in servers if server is not follower]
-    there = follower.nodes["/x"].data.decode()
+    majority = [server.nodes["/x"].data.decode() for server in servers if server is not follower]
+    stale = follower.nodes["/x"].data.decode()
     follower.heal()
     eventlet.sleep(5)
-    return [sorted({*here}), there, follower.nodes["/x"].data.decode()]
+    return [sorted({*majority}), stale, follower.nodes["/x"].data.decode()]
 
 
 def a_session_that_is_silent_ends_after_its_timeout_with_its_ephemerals():
     stage, client = _stage()
-    way = stage.line()
-    silent = stage.connect(way)
+    link = stage.line()
+    silent = stage.connect(link)
     silent.create("/here", ephemeral=True)
-    way.cut()
+    link.cut()
     began = stage.hub.now_s
     while client.exists("/here"):
         eventlet.sleep(0.05)
     lasted = stage.hub.now_s - began
     old = silent._session_id
-    way.heal()
+    link.heal()
     eventlet.sleep(2)
     return [1.0 < lasted < 3.0, silent.connected, silent._session_id != old]
 
 
 def a_request_whose_connection_is_lost_may_happen_later():
-    """It is held on its way, its sender gives up, and the way is healed before the session ends."""
+    """The request is held up, its sender gives up, and the link is healed before the session expires."""
     happened: dict[str, int] = {"ConnectionLoss, and it is there": 0, "ConnectionLoss, and it is not": 0}
     stage, client = _stage()
     for number in range(12):
-        way = stage.line()
-        other = stage.connect(way, 10.0)
-        way.cut(replies=False)
-        ended = _ends(partial(other.create, f"/late-{number}"))
-        way.heal()
+        link = stage.line()
+        other = stage.connect(link, 10.0)
+        link.cut(replies=False)
+        outcome = _ends(partial(other.create, f"/late-{number}"))
+        link.heal()
         eventlet.sleep(2)
-        happened[f"{ended}, and it is {'there' if client.exists(f'/late-{number}') else 'not'}"] += 1
+        happened[f"{outcome}, and it is {'there' if client.exists(f'/late-{number}') else 'not'}"] += 1
     return all(happened.values())
 
 
 def a_transaction_is_one_or_nothing():
     _, client = _stage()
     client.create("/a", b"1")
-    moved = client.transaction()
-    moved.create("/b")
-    moved.check("/a", 7)
-    moved.set_data("/a", b"2")
-    results = [type(result).__name__ for result in moved.commit()]
+    transaction = client.transaction()
+    transaction.create("/b")
+    transaction.check("/a", 7)
+    transaction.set_data("/a", b"2")
+    results = [type(result).__name__ for result in transaction.commit()]
     return [results, client.exists("/b") is None, client.get("/a")[0].decode()]
 
 
 def a_watch_is_told_before_the_reply_that_shows_the_change():
     stage, client = _stage()
-    told: list[str] = []
+    events: list[str] = []
     client.create("/w", b"old")
     watcher = stage.connect(stage.line(), 60.0)
     watcher.sync("/w")
-    watcher.get("/w", watch=lambda event: told.append(event.type))
+    watcher.get("/w", watch=lambda event: events.append(event.type))
     client.set("/w", b"new")
     while watcher.get("/w")[0] == b"old":
         eventlet.sleep(0)
     eventlet.sleep(0)
-    return told
+    return events
 
 
 def a_store_that_lost_its_history_sends_away_who_has_seen_more():
@@ -122,16 +123,16 @@ def no_majority_no_answer():
     stage, client = _stage()
     for server in stage.ensemble.servers[:2]:
         server.kill()
-    asked = client.create_async("/x")
-    ended = _ends(lambda: zk.wait(asked, zk.Deadline(5)))
+    request = client.create_async("/x")
+    outcome = _ends(lambda: zk.wait(request, zk.Deadline(5)))
     for server in stage.ensemble.servers[:2]:
         server.restart()
     eventlet.sleep(10)
-    return [ended in ("ConnectionLoss", "TimeoutError"), _ends(lambda: client.create("/y"))]
+    return [outcome in ("ConnectionLoss", "TimeoutError"), _ends(lambda: client.create("/y"))]
 
 
 def a_leader_is_away_for_less_than_an_election(hurt, heal):
-    """How many of nine requests are answered, by all servers together."""
+    """Return how many of nine requests, spread over the servers, get a response."""
     clock.begin(1)
     ensemble = SimulatedEnsemble(3, random.Random(1), Latency())
     lines = [SimulatedLink(Latency(), random.Random(number)) for number in range(9)]
@@ -147,29 +148,29 @@ def a_leader_is_away_for_less_than_an_election(hurt, heal):
 
 
 def nothing_overtakes_on_a_connection():
-    """Also at a run's beginning, where two sums that should be the same moment differ by a rounding."""
+    """Return the reordered channels. Early in a run, times that should be equal can differ by rounding."""
     clock.begin(1)
     line = SimulatedLink(Latency(rarely=0.5), random.Random(1))
     arrived: list[list[int]] = [[] for _ in range(3_000)]
-    channels = [line.channel("requests", one.append) for one in arrived]
+    channels = [line.channel("requests", messages.append) for messages in arrived]
     for number in range(3):
         for channel in channels:
             channel.send(number)
         eventlet.sleep(0.0013)
     eventlet.sleep(1)
-    return [one for one in arrived if one != [0, 1, 2]]
+    return [messages for messages in arrived if messages != [0, 1, 2]]
 
 
 def a_thread_outlives_its_caller_and_ends_with_its_process():
     clock.begin(1)
-    done: list[str] = []
+    finished: list[str] = []
     pods = {"caller": clock.SimulatedProcess(), "process": clock.SimulatedProcess()}
-    callers = {name: pod.run(tpool.execute, done.append, name) for name, pod in pods.items()}
+    callers = {name: pod.run(tpool.execute, finished.append, name) for name, pod in pods.items()}
     eventlet.sleep(0)  # both threads have their work, and have not begun
     callers["caller"].kill()
     pods["process"].kill()
     eventlet.sleep(1)
-    return done
+    return finished
 
 
 if __name__ == "__main__":

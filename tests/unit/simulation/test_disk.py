@@ -1,4 +1,4 @@
-"""The disk that forgets keeps what was synced, and app's own Disk relies on nothing else."""
+"""These tests check that the simulated disk keeps synced data, and that the app's Disk relies on no more."""
 
 import errno
 import os
@@ -16,12 +16,13 @@ SEEDS = range(40)
 
 
 def machine(seed=1):
+    """Return a simulated disk and one process's view of its files."""
     disk = ForgetfulDisk(random.Random(seed))
     return disk, ProcessFiles(disk)
 
 
 def folder_on(files):
-    """Both folders, synced into their parents."""
+    """Create TOP and FOLDER, and sync their parents."""
     files.mkdir(TOP)
     files.mkdir(FOLDER)
     fsync(Path("/"), files)
@@ -29,6 +30,7 @@ def folder_on(files):
 
 
 def written(files, name, data, *, synced):
+    """Write a file in FOLDER, sync it if `synced` is true, and return its path."""
     path = FOLDER / name
     handle = files.open(path, os.O_CREAT | os.O_WRONLY)
     view = memoryview(data)
@@ -41,7 +43,7 @@ def written(files, name, data, *, synced):
 
 
 def after_power_cut(seed, *, file, folder):
-    """What is left of a file: itself synced or not, and its folder."""
+    """Return a file's content after a power cut, or None. `file` and `folder` say what was synced."""
     disk, files = machine(seed)
     folder_on(files)
     written(files, "a", b"0123456789", synced=file)
@@ -52,7 +54,7 @@ def after_power_cut(seed, *, file, folder):
     return disk.seen(FOLDER).get("a")
 
 
-def test_what_was_synced_with_its_folder_is_there_after_every_power_cut_and_else_it_may_be_gone():
+def test_synced_file_is_sure_to_survive_only_if_its_folder_was_synced():
     assert {after_power_cut(seed, file=True, folder=True) for seed in SEEDS} == {b"0123456789"}
     assert {after_power_cut(seed, file=True, folder=False) for seed in SEEDS} == {b"0123456789", None}
 
@@ -79,7 +81,7 @@ def test_a_rename_is_on_the_disk_only_when_its_folder_is_synced():
     assert left == {("a", b"whole"), ("b", b"whole")}
 
 
-def test_without_a_power_cut_a_process_that_died_loses_nothing_that_it_wrote():
+def test_process_crash_without_a_power_cut_loses_no_writes():
     disk, files = machine()
     folder_on(files)
     written(files, "a", b"text", synced=False)
@@ -98,7 +100,7 @@ def test_a_process_that_has_ended_does_nothing_more():
     assert disk.seen(FOLDER) == {}
 
 
-# --- app's own Disk on it -----------------------------------------------------------------------------------
+# --- the app's Disk on the simulated disk -------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("payload", [b"", b"text", bytes(3000)], ids=["nothing", "text", "zeros"])
@@ -121,8 +123,8 @@ def _save_and_discard(copies):
 
 
 @pytest.mark.parametrize("last", ["open", "write", "fsync", "rename", "unlink"])
-def test_a_copy_in_the_making_is_whole_or_not_there_and_can_be_made_again(last):
-    """The process dies before it does ``last``, and then the power fails."""
+def test_interrupted_copy_is_whole_or_absent_and_can_be_saved_again(last):
+    """The process dies before the system call ``last``, and then the power fails."""
     for seed in SEEDS:
         disk, files = machine(seed)
         copies = Disk(FOLDER, files=files)
@@ -141,7 +143,7 @@ def test_a_copy_in_the_making_is_whole_or_not_there_and_can_be_made_again(last):
         assert disk.certain(FOLDER)[f"job.{sha256(b'payload')}"] == b"payload"
 
 
-def test_a_folder_whose_maker_died_before_it_was_synced_is_synced_by_who_finds_it():
+def test_unsynced_folder_of_a_dead_process_is_synced_by_the_next():
     for seed in SEEDS:
         disk, files = machine(seed)
         files.mkdir(TOP)
@@ -153,8 +155,8 @@ def test_a_folder_whose_maker_died_before_it_was_synced_is_synced_by_who_finds_i
         assert list(disk.seen(FOLDER).values()) == [b"payload"]
 
 
-def test_a_copy_whose_maker_died_before_its_name_was_synced_is_synced_by_who_finds_it():
-    """Found by make simulate: a backup relied on such a copy, and would have lost it with the power."""
+def test_unsynced_copy_of_a_dead_process_is_synced_by_the_next():
+    """Otherwise a backup could rely on such a copy and lose it in a power cut, as `make simulate` found."""
     for seed in SEEDS:
         disk, files = machine(seed)
         copies, rename = Disk(FOLDER, files=files), files.rename
@@ -183,8 +185,8 @@ def test_a_full_disk_keeps_nothing_of_a_copy_and_later_works_again():
     assert copies.save("job", b"payload") is True
 
 
-def test_a_failing_disk_leaves_no_copy_of_what_it_refused_and_takes_none_that_it_had():
-    """But after a power cut it may be back."""
+def test_failed_save_leaves_no_new_copy_and_keeps_an_existing_one():
+    """A copy whose save failed may reappear after a power cut."""
     refused = set()
     for seed in SEEDS:
         disk, files = machine(seed)
@@ -213,7 +215,7 @@ def test_a_discarded_copy_is_gone_also_after_a_power_cut():
         assert disk.seen(FOLDER) == {}
 
 
-def test_a_replaced_disk_is_empty_and_remembers_only_what_was_once_on_it():
+def test_replaced_disk_is_empty_but_records_its_former_files():
     disk, files = machine()
     Disk(FOLDER, files=files).save("job", b"payload")
     disk.replace()
@@ -221,8 +223,8 @@ def test_a_replaced_disk_is_empty_and_remembers_only_what_was_once_on_it():
     assert disk.had == {f"job.{sha256(b'payload')}": b"payload"}
 
 
-def test_a_copy_that_was_there_is_synced_before_anybody_relies_on_it(monkeypatch):
-    """It has replaced a damaged one, and then its name's fsync failed."""
+def test_existing_copy_is_synced_before_it_is_relied_on(monkeypatch):
+    """The copy has replaced a damaged one, and then the fsync of its folder failed."""
     disk, files = machine()
     copies, name = Disk(FOLDER, files), f"job.{sha256(b'payload')}"
     copies.save("job", b"payload")

@@ -1,4 +1,4 @@
-"""The simulated lab reports its servers truthfully, and keeps no large request in memory."""
+"""These tests check that the simulated lab reports its servers correctly and streams large requests."""
 
 import tracemalloc
 from types import SimpleNamespace
@@ -21,8 +21,8 @@ print(*sorted(f"{status.index == victim.number}:{status.mode}" for status in sim
 
 @pytest.mark.parametrize("fault", ["kill", pytest.param("cut_off", marks=pytest.mark.whole)])
 def test_a_server_that_serves_no_client_has_no_mode(fault):
-    done = python("-c", MODES, fault, timeout=120)
-    assert done.stdout.split() == ["False:follower", "False:leader", "True:None"], done.stderr
+    process = python("-c", MODES, fault, timeout=120)
+    assert process.stdout.split() == ["False:follower", "False:leader", "True:None"], process.stderr
 
 
 def test_a_large_request_body_is_not_held_in_memory(tmp_path):

@@ -1,4 +1,4 @@
-"""The simulated ensemble keeps what ZooKeeper promises, and takes the liberties that ZooKeeper takes."""
+"""This test checks that the simulated ensemble gives ZooKeeper's guarantees and shows its anomalies."""
 
 from tests.unit.simulation import scenes as on_the_ensemble
 from tests.unit.simulation.playing import scenes
@@ -15,7 +15,7 @@ EXPECTED = {
     "no_majority_no_answer": [True, "/y"],
     "nothing_overtakes_on_a_connection": [],
     "a_thread_outlives_its_caller_and_ends_with_its_process": ["caller"],
-    # all that waited for the leader is answered when it is back
+    # Every request that waited for the leader gets a response when the leader is back.
     "a_leader_is_away_for_less_than_an_election pause resume": 9,
     "a_leader_is_away_for_less_than_an_election cut_off heal": 9,
     "a_leader_is_away_for_less_than_an_election kill restart": 9,

@@ -28,8 +28,8 @@ def test_an_endless_seed_is_discarded_with_its_files(tmp_path, limit):
     tree = copy_of_the_code(tmp_path)
     (tree / "proof/simulation/worlds/endless_world.py").write_text(ENDLESS_WORKLOAD)
     options = ["--world", "endless", "--processes", "1", "--json", *limit]
-    done = python("-m", "proof", "simulate", *options, cwd=tree, timeout=200)
-    assert (done.returncode, json.loads(done.stdout)["worlds"]["endless"]["seeds"]) == (4, 0)
+    process = python("-m", "proof", "simulate", *options, cwd=tree, timeout=200)
+    assert (process.returncode, json.loads(process.stdout)["worlds"]["endless"]["seeds"]) == (4, 0)
     assert not Path((tree / "scratch.txt").read_text()).exists()
 
 

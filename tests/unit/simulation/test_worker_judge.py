@@ -1,4 +1,4 @@
-"""What the simulation's judges make of a store, of disks and of answers that are bent by hand."""
+"""These tests give the simulation's checkers hand-made znodes, disks and responses with known defects."""
 
 import os
 from types import SimpleNamespace
@@ -23,7 +23,7 @@ OUTCOME = Outcome.of("committed", Epoch(1, "worker-1", "seat"), Digest.of(b"payl
 
 @pytest.fixture
 def store(tmp_path):
-    """Two jobs that have ended, each with a result, an entry in the list, and a file."""
+    """Provide the znodes and files of two finished jobs, each with a record, a history entry and a result."""
     (tmp_path / "shared" / "results").mkdir(parents=True)
     nodes = {path: SimpleNamespace(children=set()) for path in (*paths.ROOTS, paths.history_page(0))}
     nodes[paths.HISTORY].children.add("00000000")
@@ -37,6 +37,7 @@ def store(tmp_path):
 
 
 def ended(nodes, job_id, number):
+    """Add the record of a finished job to `nodes`."""
     manifest = Manifest(job="seals", name=job_id, size=1, sha256="0" * 64)
     result = Result(state="done", job="seals", name=job_id, file=f"{job_id}.txt")
     record = EndedJob(outcome=OUTCOME, number=number, started=1.0, manifest=manifest, result=result)
@@ -45,13 +46,14 @@ def ended(nodes, job_id, number):
 
 
 def entry(nodes, job_id, number):
+    """Add a job's entry to the history in `nodes`."""
     nodes[paths.history_page(0)].children.add(paths.history(0, number, job_id).rpartition("/")[2])
 
 
 LISTED, NAMED = "ends that aren't listed once, under a number of their own", "results that no job names"
 
 
-def test_two_jobs_that_have_ended_as_they_should_leave_nothing_and_one_that_nobody_decides_is_named(store):
+def test_finished_jobs_leave_nothing_and_an_undecided_job_is_reported(store):
     (copies := store.root / "worker-1" / "copies").mkdir(parents=True)
     (copies / "dog.0").write_text("its primary died before it published it")
     assert store.left() == set()
@@ -59,7 +61,7 @@ def test_two_jobs_that_have_ended_as_they_should_leave_nothing_and_one_that_nobo
     assert store.left() == {"undecided transactions"}
 
 
-def test_the_pairs_judge_convicts_an_ack_of_what_was_not_published_and_a_record_that_goes_too_soon():
+def test_ack_of_an_unpublished_payload_and_early_deletion_are_violations():
     ensemble = SimpleNamespace(listeners=[], nodes={paths.JOBS: SimpleNamespace(children=range(KEEP_LAST))})
     stage = SimpleNamespace(ensemble=ensemble, moments=None)
     log = pair_audit.PairLog(stage, SimpleNamespace(names=["node-1"], had=lambda *_: True))
@@ -71,7 +73,7 @@ def test_the_pairs_judge_convicts_an_ack_of_what_was_not_published_and_a_record_
     ensemble.nodes[paths.JOBS].children = range(KEEP_LAST - 1)
     hear(log, paths.backup_ack("a"), ack_of(b""))
     hear(log, paths.outcome("older"), None)
-    found = [one.promise for one in log.complaints]
+    found = [complaint.promise for complaint in log.complaints]
     assert found == ["what is acknowledged was published", "the last thousand records stay"]
 
 
@@ -80,11 +82,12 @@ def ack_of(payload):
 
 
 def hear(log, path, data):
+    """Notify the log of a change to the znode at `path`."""
     node = None if data is None else SimpleNamespace(data=data)
     log._heard(SimpleNamespace(changes=[SimpleNamespace(path=path, kind="created", node=node)]))
 
 
-def test_what_no_successor_can_tell_when_the_primary_is_lost_is_gone(monkeypatch):
+def test_value_that_no_successor_returns_is_recorded_as_missing(monkeypatch):
     monkeypatch.setattr(pair_audit, "_WHOLE_S", 0.0)
     monkeypatch.setattr(pair_audit, "_TRIES", 0)
     for name in ("_is_kept", "_blank"):
@@ -93,30 +96,39 @@ def test_what_no_successor_can_tell_when_the_primary_is_lost_is_gone(monkeypatch
     members = SimpleNamespace(pair=lambda: (1, 2), names=["node-1"], lives=[life, life])
     log, ledger = SimpleNamespace(close=list), SimpleNamespace(values=["a"])
     pair_audit.Audit(stage, members, ledger, log, None).lose_the_primary()
-    assert [(one.process, one.value) for one in stage.recorder.history().operations] == [("successor", None)]
+    assert [(operation.process, operation.value) for operation in stage.recorder.history().operations] == [
+        ("successor", None)
+    ]
 
 
-def test_an_answer_that_names_another_job_or_none_is_convicted():
+def test_response_with_a_wrong_or_unknown_job_id_is_a_violation():
     judge = LogJudge(SimpleNamespace(nodes={}, listeners=[]), [], [])
     judge.manifests["1"] = Manifest(job="seals", name="ant", size=1, sha256="0" * 64)
     user = SimpleNamespace(name="ant", job="seals", ids=["2"], ending="stored", found="right")
     judge.answered("2")
     found = [*judge.violations, *of_users([user], judge)]
-    assert [one.promise for one in found] == ["an acknowledged payload is on two disks", "one key is one job"]
+    assert [violation.promise for violation in found] == [
+        "an acknowledged payload is on two disks",
+        "one key is one job",
+    ]
 
 
-def test_a_write_of_the_configuration_makes_one_change_and_brings_none_back():
-    one, two = b'{"x": 1}', b'{"x": 2}'
-    writes = [ConfigWrite(0, 1, b"{}", one), ConfigWrite(0, 2, one, two), ConfigWrite(1, 3, two, one)]
+def test_configuration_write_makes_one_change_and_restores_no_old_value():
+    first, second = b'{"x": 1}', b'{"x": 2}'
+    writes = [
+        ConfigWrite(0, 1, b"{}", first),
+        ConfigWrite(0, 2, first, second),
+        ConfigWrite(1, 3, second, first),
+    ]
     log, asked = ConfigLog(writes, 1), Asked({("x", 1): 1, ("x", 2): 2})
     assert [found.sentence[-8:] for found in updates(log, asked)] == ["y zxid 3"]
-    log.gone = {(("x", 1), 1), (("x", 2), 2)}  # the store has lost both, and the first may come again
+    log.gone = {(("x", 1), 1), (("x", 2), 2)}  # ZooKeeper lost both, so the first may come again
     assert not [*updates(log, asked)]
-    assert ConfigWrite(0, 1, one, b'{"x": 2, "y": null}').change is None
-    assert ConfigWrite(0, 1, one, b'{"x": 1.0, "y": 2}').change is None
+    assert ConfigWrite(0, 1, first, b'{"x": 2, "y": null}').change is None
+    assert ConfigWrite(0, 1, first, b'{"x": 1.0, "y": 2}').change is None
 
 
-def test_an_end_is_listed_once_under_a_number_of_its_own(store):
+def test_finished_job_must_be_listed_once_with_a_unique_number(store):
     entry(store.nodes, "bee", 2)
     assert store.left() == {LISTED}
     store.nodes[paths.history_page(0)].children.clear()
@@ -127,16 +139,16 @@ def test_an_end_is_listed_once_under_a_number_of_its_own(store):
     assert store.left() == {LISTED}
 
 
-def test_a_result_that_no_job_names_is_left_over(store):
+def test_old_result_file_without_a_job_is_a_leftover(store):
     other = store.root / "shared" / "results" / "bee.1.txt"
     other.write_text("of an attempt that came to nothing")
     os.utime(other, ns=(0, 0))
     assert store.left() == {NAMED}
-    os.utime(other)  # by a master that was deposed meanwhile: it goes when it is old
+    os.utime(other)  # a deposed master may have just written it; it is removed once it is old
     assert store.left() == set()
 
 
-def test_a_copy_is_whole_by_its_bytes_and_not_by_its_size(tmp_path):
+def test_copy_is_verified_by_content_and_not_by_size(tmp_path):
     copy = tmp_path / f"ant.{Digest.of(b'payload').sha256}"
     assert not is_whole(copy)
     copy.write_bytes(b"payload")
@@ -145,11 +157,11 @@ def test_a_copy_is_whole_by_its_bytes_and_not_by_its_size(tmp_path):
     assert not is_whole(copy)
 
 
-def test_a_cluster_or_a_pair_that_does_not_come_back_is_convicted():
+def test_cluster_or_pair_that_does_not_recover_is_a_violation():
     scene = "a_worker_that_never_comes_back"
     assert scenes(worker_scenes, scene) == {
         scene: ["five workers come back, with copies on two machines: not in time"]
     }
     audit = SimpleNamespace(verdicts=lambda: [("one leads", Verdict("held", "one did"))])
     verdicts = pair_world._verdicts(audit, whole=False)
-    assert [(judge, one.outcome) for judge, one in verdicts][1:] == [("a pair again", "violated")]
+    assert [(judge, verdict.outcome) for judge, verdict in verdicts][1:] == [("a pair again", "violated")]

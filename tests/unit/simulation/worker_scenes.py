@@ -1,4 +1,7 @@
-"""Scenes of the simulated workers: ``python -m tests.unit.simulation.worker_scenes SCENE ...``."""
+"""These scenes exercise the simulated workers.
+
+Run them with ``python -m tests.unit.simulation.worker_scenes SCENE ...``.
+"""
 
 import json
 import tempfile
@@ -27,13 +30,13 @@ from tests.unit.simulation.playing import answer
 
 
 def _workers(folder):
-    """In a folder of their own, whose shared volume is the second that is returned."""
+    """Start simulated workers in a new folder. Return their `World` and the path of their shared volume."""
     root = Path(tempfile.mkdtemp(dir=folder))
     return World(SimulatedStage(Script("worker", 1)), root), root / "shared"
 
 
 def an_upload_that_was_copied_after_its_jobs_end(folder):
-    """What is on the shared volume under the next master: uploads, and how many results."""
+    """Return the uploads and the number of results on the shared volume after the master has changed."""
     world, shared = _workers(folder)
     world.users[0].act(1)
     assert until(lambda: bool(world.judge.manifests) and not world.judge.unfinished(), 60, 1.0)
@@ -42,12 +45,12 @@ def an_upload_that_was_copied_after_its_jobs_end(folder):
     (shared / "uploads" / f"{job_id}.{manifest.sha256}").write_bytes(b"late")
     change_master(world)
     until(lambda: not any((shared / "uploads").iterdir()), 60, 1.0)
-    uploads, results = ([one.name for one in (shared / part).iterdir()] for part in ("uploads", "results"))
+    uploads, results = ([path.name for path in (shared / part).iterdir()] for part in ("uploads", "results"))
     return [uploads, len(results)]
 
 
 def a_master_that_is_asked_to_end_during_jobs(folder):
-    """Whether it ends by itself."""
+    """Return whether the master's process exits by itself."""
     world, _ = _workers(folder)
     for user in world.users:
         eventlet.spawn(user.act, 2)
@@ -58,7 +61,7 @@ def a_master_that_is_asked_to_end_during_jobs(folder):
 
 
 def jobs_whose_large_reduced_value_is_lost(folder):
-    """Whether there were any, and what came of them that should not."""
+    """Return whether any value was lost, the unfinished jobs, and the violations."""
     world, shared = _workers(folder)
     lost = set()
 
@@ -72,30 +75,34 @@ def jobs_whose_large_reduced_value_is_lost(folder):
     world.judge.on_claim.append(claimed)
     world.users[0].act(12)
     until(lambda: not world.judge.unfinished(), 60, 1.0)
-    return [len(lost) > 0, world.judge.unfinished(), [one.sentence for one in world.judge.violations]]
+    return [
+        len(lost) > 0,
+        world.judge.unfinished(),
+        [violation.sentence for violation in world.judge.violations],
+    ]
 
 
 def a_worker_that_has_another_shared_folder(folder):
-    """Jobs that don't end for it, and those that end as they should not."""
+    """Return the unfinished jobs and the violations."""
     world, _ = _workers(folder)
     blind = next(host for host in world.hosts if host.worker.life.role == "worker")
     blind.worker.own.shared.__init__(Path(folder) / "elsewhere")
     world.users[0].act(6)
     until(lambda: not world.judge.unfinished(), 120, 1.0)
-    return [world.judge.unfinished(), [one.sentence for one in world.judge.violations]]
+    return [world.judge.unfinished(), [violation.sentence for violation in world.judge.violations]]
 
 
 def a_job_whose_offer_was_left_on_the_board(folder):
-    """Whether it fails."""
+    """Return whether the job fails."""
     world, _ = _workers(folder)
     client, old = world.stage.connect(world.stage.line(), 60.0), paths.board(job_id_for("key"))
     zk.wait(client.create_async(old, b"old"), zk.Deadline(60))
     transactions_of_a_small_job(folder, world)
-    return any("failed" in one.sentence for one in world.judge.violations)
+    return any("failed" in violation.sentence for violation in world.judge.violations)
 
 
 def a_job_whose_record_was_deleted(folder):
-    """Why it failed, and whether it stands among those that have ended."""
+    """Return the job's error, and whether the job has a number among the finished jobs."""
     world, _ = _workers(folder)
     client = world.stage.connect(world.stage.line(), 60.0)
     upload = Expected("a.txt", "wordcount", b"ant", b'{"ant": 1}', None, "key")
@@ -110,7 +117,7 @@ def a_job_whose_record_was_deleted(folder):
 
 
 def a_job_whose_plan_was_deleted(folder):
-    """What came of it under the next master."""
+    """Return the job's outcome under the next master."""
     world, _ = _workers(folder)
     client = world.stage.connect(world.stage.line(), 60.0)
     data = (b"\xff" * seals.ROW_BYTES) * 30
@@ -125,19 +132,21 @@ def a_job_whose_plan_was_deleted(folder):
 
 
 def transactions_of_a_small_job(folder, world=None):
-    """From its upload to its end, without trouble. Each is written down by every server."""
+    """Count a job's ZooKeeper transactions from upload to end, without faults. Every server logs each one."""
     world = world or _workers(folder)[0]
     upload = Expected("a.txt", "wordcount", b"ant", b'{"ant": 1}', None, "key")
     seen = []
     world.judge.expect(upload)
-    world.stage.ensemble.listeners.append(lambda entry: seen.append({one.path for one in entry.changes}))
+    world.stage.ensemble.listeners.append(
+        lambda entry: seen.append({change.path for change in entry.changes})
+    )
     world.users[0]._record(upload)
     until(lambda: any(paths.ended(upload.ids[0]) in changed for changed in seen[1:]), 60, 1.0)
     return sum(any(upload.ids[0] in path for path in changed) for changed in seen)
 
 
 def a_task_computed_by_a_plan_that_was_replaced(folder):
-    """Who has stored its result: the worker that had it before, or the one that has it by the new plan."""
+    """Return which worker stored the result: "late", under the old plan, or "next", under the new plan."""
     stage = SimulatedStage(Script("worker", 1))
     client, deadline = stage.connect(stage.line(), 60.0), zk.Deadline(60)
     zk.ensure(client, (paths.board("a"), paths.task("a", "gather", 0)), deadline)
@@ -163,7 +172,7 @@ def a_task_computed_by_a_plan_that_was_replaced(folder):
 
 
 def a_job_that_is_edited_while_it_runs(folder):
-    """What has counted the words of its result, piece by piece."""
+    """Return how many pieces each version of the job's file has counted."""
     world, shared = _workers(folder)
     code = Path(tempfile.mkdtemp(dir=folder)) / "edited.py"
     code.write_text(EDITED)
@@ -184,7 +193,7 @@ def a_job_that_is_edited_while_it_runs(folder):
     return json.loads(result.read_text())["words"]
 
 
-# Its result is how many of its pieces were counted by which size of this file.
+# This job counts its pieces by the size of its own source file, which identifies the version of the code.
 EDITED = """
 import json
 from pathlib import Path
@@ -199,7 +208,7 @@ JOB = Edited()
 
 
 def a_worker_that_never_comes_back(folder):
-    """What the end says of that."""
+    """Return the violations that the final check reports."""
     world, _ = _workers(folder)
     next(host for host in world.hosts if not host.leads).crash()
     return [str(violation) for violation in _ended(world)["the end"]]
