@@ -1,4 +1,4 @@
-"""One browser for all tests of a process: Debian's Chromium, driven by Playwright, which starts only once."""
+"""This module provides one Chromium, driven by Playwright, for all tests of a process."""
 
 import os
 import shutil
@@ -9,12 +9,12 @@ import pytest
 from proof.browser import REMEDY, found, launch
 
 AXE = "axe-core@4.14.1"
-# Where a browser was promised, what lacks one fails.
+# If a browser is required, a missing tool fails the test instead of skipping it.
 PROMISED = bool(os.environ.get("CI")) or os.environ.get("REQUIRE_BROWSER") == "1"
 
 
 def missing(what):
-    """Skip; but where a browser was promised, fail."""
+    """Skip the current test for this reason, or fail it if a browser is required."""
     if PROMISED:
         pytest.fail(what)
     pytest.skip(what)
@@ -22,6 +22,7 @@ def missing(what):
 
 @pytest.fixture(scope="session")
 def browser():
+    """Yield the browser, which is started once per process."""
     if not PROMISED:
         pytest.importorskip("playwright.sync_api")
     from playwright.sync_api import sync_playwright
@@ -37,21 +38,21 @@ def browser():
 
 @pytest.fixture(scope="session")
 def axe(tmp_path_factory):
-    """The checker's source, from the npm registry; nothing of it is ours or is shipped."""
+    """Return the source of axe-core, an accessibility checker. It is fetched from npm and is not shipped."""
     npm = shutil.which("npm")
     if npm is None:
         missing("no npm here to fetch axe-core with")
     folder = tmp_path_factory.mktemp("axe")
     command = [str(npm), "install", "--no-save", "--no-audit", "--no-fund", "--ignore-scripts", AXE]
-    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=100)
-    if done.returncode:
-        missing(f"npm could not fetch {AXE}: {done.stderr[-300:]}")
+    process = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=100)
+    if process.returncode:
+        missing(f"npm could not fetch {AXE}: {process.stderr[-300:]}")
     return (folder / "node_modules" / "axe-core" / "axe.min.js").read_text(encoding="utf-8")
 
 
 def serious_faults(page, axe, scheme="light"):
-    """Those that axe-core finds on the page as it is, with the first elements that have them."""
-    page.emulate_media(reduced_motion="reduce", color_scheme=scheme)  # no colour is on its way to another
+    """Return the serious and critical findings of axe-core, each with its first three elements."""
+    page.emulate_media(reduced_motion="reduce", color_scheme=scheme)  # no colour transitions
     page.wait_for_function("() => !document.getAnimations().length")
     page.evaluate(f"{axe}; undefined")
     found = page.evaluate("async () => (await axe.run()).violations")

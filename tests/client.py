@@ -1,4 +1,4 @@
-"""A client of the workers over HTTP: as a student's curl, but more patient."""
+"""This module provides an HTTP client of the workers that finds the master and retries requests."""
 
 import time
 import uuid
@@ -7,32 +7,32 @@ from contextlib import suppress
 
 import httpx
 
-# A new master serves within ten seconds of its predecessor's SIGKILL. A busy machine takes longer, and where
-# a watch was missed a safety net comes after up to 56 s (RECHECK_S). Patience costs nothing otherwise.
+# A new master serves within ten seconds of its predecessor's SIGKILL. A busy machine takes longer, and a
+# missed watch is noticed only after up to 56 s (RECHECK_S). A long timeout does not slow a passing test.
 PATIENCE_S = 100.0
-# Who leads answers at once; who is stopped, or gone, never does.
+# A short timeout is enough: the master answers at once, and a stopped or dead worker never does.
 GLANCE_S = 2.0
-# So many jobs are sent until one is seen in the middle of a phase.
+# The maximum number of uploads, when they are aborted or when a phase is missed.
 TRIES = 10
 
 
 class AbortedError(AssertionError):
-    """An upload is not stored, and never will be: a new attempt takes a new key."""
+    """An upload was aborted and will never be stored. A new attempt needs a new idempotency key."""
 
 
 class Client(ABC):
-    """What can be asked of whoever leads."""
+    """A client that sends each request to the current master."""
 
     def __init__(self):
         self.http = httpx.Client(timeout=30, trust_env=False)
-        self._led = ""  # who led when it was last asked
+        self._led = ""  # the URL of the last known master
 
     @abstractmethod
     def master_url(self):
-        """Where whoever leads now is reached; waits until somebody does."""
+        """Wait until there is a master, and return its URL."""
 
     def of_master(self, path):
-        """What whoever leads answers. Who led last is asked first, alone: most looks are of a wait."""
+        """GET a path from the master. The last known master is tried first, because most calls poll."""
         if self._led:
             with suppress(httpx.TransportError):
                 answer = self.http.get(self._led + path, timeout=GLANCE_S)
@@ -42,50 +42,51 @@ class Client(ABC):
         return self.http.get(self._led + path)
 
     def ask(self, path, method="GET", **request):
-        """What whoever leads answers in the end: "not now", "in doubt" and no reply are asked again."""
+        """Send a request to the master. Retry after 403, 503, 504 or no reply, unless it was aborted."""
         deadline = time.monotonic() + PATIENCE_S
         while True:
-            said: object
+            last_failure: object
             try:
                 answer = self.http.request(method, self.master_url() + path, **request)
                 if answer.status_code not in (403, 503, 504) or answer.json().get("aborted"):
                     return answer
-                said = (answer.status_code, answer.text)
+                last_failure = (answer.status_code, answer.text)
             except httpx.TransportError as error:
-                said = error
-            assert time.monotonic() < deadline, said
+                last_failure = error
+            assert time.monotonic() < deadline, last_failure
             time.sleep(0.1)
 
     def upload(self, data, name="picture.png", key=None, **fields):
-        """Send to whoever leads, until it is stored or refused; the answer, whatever it is."""
+        """Upload a file until it is stored, refused or aborted, and return the response."""
         headers = {"Idempotency-Key": key} if key else {}
         return self.ask("/upload", "POST", files={"image": (name, data)}, data=fields, headers=headers)
 
     def insist(self, data, key, name="picture.png", **fields):
-        """A stubborn client: the same request, with its key, until somebody says that it is stored.
+        """Retry an upload with the same idempotency key until it is stored, and return the job's id.
 
-        Or that it never will be: then it raises AbortedError.
+        Raises:
+            AbortedError: The upload will never be stored.
         """
         answer = self.upload(data, name, key, **fields)
-        said = (answer.status_code, answer.text)
+        details = (answer.status_code, answer.text)
         if answer.status_code == 503:
-            raise AbortedError(said)
-        assert answer.status_code == 200, said
+            raise AbortedError(details)
+        assert answer.status_code == 200, details
         return str(answer.json()["job_id"])
 
     def stored(self, data, name="picture.png", **fields):
-        """Upload, and be told that it is stored; the job's id. What is aborted is sent by another key."""
+        """Upload a file and return the job's id. An aborted upload is repeated with a new key."""
         return self.stored_by_key(data, name, **fields)[1]
 
     def stored_by_key(self, data, name="picture.png", **fields):
-        """As ``stored``; the key that served, and the job's id."""
+        """Upload like ``stored``, and return the key that succeeded and the job's id."""
         for _ in range(TRIES):
             with suppress(AbortedError):
                 return (key := str(uuid.uuid4())), self.insist(data, key, name, **fields)
         raise AssertionError(f"{TRIES} uploads were aborted")
 
     def job(self, job_id):
-        """What whoever leads says of a job; None while nobody does."""
+        """Return the master's description of a job, or None if no master provides one."""
         try:
             answer = self.of_master(f"/jobs/{job_id}")
         except (httpx.TransportError, AssertionError):
@@ -93,7 +94,7 @@ class Client(ABC):
         return dict(answer.json()) if answer.status_code == 200 else None
 
     def until(self, job_id, condition):
-        """Wait until a job is as wished; on failure, what it was last."""
+        """Wait until a job satisfies the condition, and return the job. A timeout shows its last state."""
         deadline = time.monotonic() + PATIENCE_S
         last = None
         while last is None or not condition(last):
@@ -103,9 +104,11 @@ class Client(ABC):
         return last
 
     def ended(self, job_id):
+        """Wait until a job is done or has failed, and return the job."""
         return self.until(job_id, lambda job: job["state"] in ("done", "failed"))
 
     def result(self, job_id):
+        """Wait until a job is done, and return the content of its result."""
         job = self.ended(job_id)
         assert job["state"] == "done", job
         answer = self.ask(str(job["download"]))
@@ -113,9 +116,9 @@ class Client(ABC):
         return answer.content
 
     def caught(self, data, phase, at_least=1):
-        """Upload, and wait until the job is in the middle of a phase; its id.
+        """Upload a file, wait until the job is in the middle of a phase, and return the job's id.
 
-        A busy machine looks away while a whole phase goes by: then another job is sent.
+        On a busy machine the polling can miss a whole phase. Another job is then uploaded.
         """
         for _ in range(TRIES):
             job_id = self.stored(data)
@@ -124,7 +127,7 @@ class Client(ABC):
         raise AssertionError(f"{TRIES} jobs went by, and none was seen in {phase}")
 
     def _is_seen_in(self, job_id, phase, at_least):
-        """Whether it is; False once the job has ended. Asks one process, as long as that one leads."""
+        """Return whether the job is seen in the phase before it ends. Poll one worker while it is master."""
         url, deadline = self.master_url(), time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
             time.sleep(0.002)

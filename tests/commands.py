@@ -1,4 +1,4 @@
-"""Commands in processes of their own, as a user starts them."""
+"""These helpers run commands in separate processes, as a user does."""
 
 import os
 import subprocess
@@ -9,17 +9,17 @@ ROOT = Path(__file__).resolve().parent.parent
 
 
 def surroundings(*hidden):
-    """This process's environment, but for what it says of ZooKeeper's servers, and for these."""
+    """Return this process's environment without the ZooKeeper variables and the named ones."""
     hidden = ("ZK_HOSTS", "LAB_CONTROL", *hidden)
     return {name: value for name, value in os.environ.items() if name not in hidden}
 
 
 def ended(*command, **options):
-    """A command that has ended, with its status and all that it said."""
+    """Run a command to its end, and return the completed process with its output."""
     usual = {"cwd": ROOT, "capture_output": True, "text": True, "timeout": 200, "check": False}
     return subprocess.run([*map(str, command)], **usual | options)
 
 
 def python(*arguments, **options):
-    """The same of a Python command: ``python("-m", "lab", "demo")``."""
+    """Run a Python command like ``ended``, for example ``python("-m", "lab", "demo")``."""
     return ended(sys.executable, *arguments, **options)

@@ -1,7 +1,8 @@
-"""What every test may ask for: a real ensemble, a root of its own on it, links that can be cut.
+"""These fixtures give any test a real ensemble, its own chroot, and links that can be cut.
 
-The ensemble is started once for all tests, by ``python -m lab servers`` in a process of its own: its waits
-would freeze our green threads. Its input is a pipe that we hold, so it ends with us, however we end.
+The ensemble is started once for all tests, by ``python -m lab servers``. It has a separate process because
+its blocking waits would freeze the tests' green threads. Its standard input is a pipe that the test
+process holds, so it stops however the test process ends.
 """
 
 import gc
@@ -38,19 +39,20 @@ from tests.summary import pytest_terminal_summary
 
 __all__ = ["ROOT", "axe", "browser", "pytest_terminal_summary"]
 
-# Of each property `make test` draws few examples, always the same, and `make test-all` many. A change of a
-# rule deserves --hypothesis-profile thousands. No deadline: how long one takes tells how busy the machine is.
+# For each property `make test` draws a few fixed examples, and `make test-all` draws many. After changing a
+# rule, use --hypothesis-profile thousands. There is no deadline, because an example's duration mostly
+# reflects the machine's load.
 PATIENT = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("few", PATIENT, max_examples=30, derandomize=True, database=None)
 settings.register_profile("many", PATIENT, max_examples=200)
 settings.register_profile("thousands", PATIENT, max_examples=5_000)
 
-# Short, so that a test of an expiry doesn't take long; two of the lab's ticks are half a second.
+# The timeout is short to keep tests of session expiry fast. Two of the lab's ticks are half a second.
 SESSION_S = 2.0
-# Of clients whose link is never cut: a busy machine that looks away for two seconds must not end these, too.
+# The timeout for clients whose link is never cut. Their sessions must survive a stall of two seconds.
 STEADY_SESSION_S = 10.0
-# One after the other these build the image once, look at the same runs of the demos, or share five workers.
-# So do, with one ensemble, all of the fast tests that need workers.
+# The tests of a group run in one process, to share an image build, demo runs or five workers. The fast tests
+# that need workers also form a group, which shares one ensemble.
 _TOGETHER = {
     "image": ("tests/containers/", "tests/k8s/test_image.py"),
     "pods": ("tests/demos/test_pods",),
@@ -61,7 +63,7 @@ _TOGETHER = {
 _FAST_TOGETHER = {
     "workers": ("tests/worker/", "tests/integration/test_link.py", "tests/integration/test_zk.py")
 }
-# What takes minutes begins first, lest the others wait for it at the end.
+# The slowest groups start first, so that the other processes do not wait for them at the end.
 _LONGEST = (
     "image",
     "workers",
@@ -79,7 +81,7 @@ _LONGEST = (
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """An option --hypothesis-profile is read after this, and counts."""
+    """Choose the Hypothesis profile and the groups. --hypothesis-profile is read later and overrides it."""
     is_fast = "not whole" in config.option.markexpr
     settings.load_profile("few" if is_fast else "many")
     _TOGETHER.update(_FAST_TOGETHER if is_fast else {})
@@ -90,20 +92,23 @@ def _group(file: str) -> str:
 
 
 class _Groups(LoadScopeScheduling):  # type: ignore[misc]  # pytest-xdist has no types
-    """A file's tests stay together, and with them their servers."""
+    """A scheduler that keeps the tests of a file or group in one process, so that they share servers."""
 
     def _split_scope(self, nodeid: str) -> str:
         return _group(nodeid.partition("::")[0])
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> _Groups:
-    """Instead of --dist loadgroup: its mark has no effect with this pytest, which makes node ids itself."""
+    """Return the group scheduler.
+
+    The mark of --dist loadgroup has no effect with this version of pytest, which makes node ids itself.
+    """
     return _Groups(config, log)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Iterator[None]:
-    """Four processes collect thousands of tests, of which none is ever garbage."""
+    """Pause the garbage collector while collecting: none of the thousands of tests becomes garbage."""
     gc.disable()
     try:
         return (yield)
@@ -113,13 +118,13 @@ def pytest_collection() -> Iterator[None]:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Groups in the order in which they shall begin."""
+    """Sort the tests so that the slowest groups start first."""
     groups = {item: _group(item.nodeid.partition("::")[0]) for item in items}
     items.sort(key=lambda item: (*_LONGEST, groups[item]).index(groups[item]))
 
 
 def pytest_sessionfinish(session: pytest.Session, exitstatus: int) -> None:
-    """A run in which every test is skipped has shown nothing: that is no success."""
+    """Fail a run in which every test was skipped, because such a run shows nothing."""
     reporter = session.config.pluginmanager.get_plugin("terminalreporter")
     stats = getattr(reporter, "stats", {})
     if exitstatus == pytest.ExitCode.OK and stats.get("skipped") and not stats.get("passed"):
@@ -128,18 +133,18 @@ def pytest_sessionfinish(session: pytest.Session, exitstatus: int) -> None:
 
 @dataclass(frozen=True)
 class Ensemble:
-    """Three real servers.
+    """The addresses of a running ZooKeeper ensemble.
 
     Attributes:
-        hosts: for clients.
-        control: the socket for orders to the servers; None where they are somebody else's (``ZK_HOSTS``).
+        hosts: The connection string for clients.
+        control: The control socket for injecting faults, or None for external servers (``ZK_HOSTS``).
     """
 
     hosts: str
     control: str | None
 
     def servers(self) -> Servers:
-        """Orders that don't freeze green threads."""
+        """Return a controller of the servers that does not block green threads, or skip the test."""
         if self.control is None:
             pytest.skip("the servers of ZK_HOSTS are not ours to harm")
         return Servers(self.control)
@@ -147,10 +152,10 @@ class Ensemble:
 
 @contextmanager
 def laboratory(servers: int) -> Iterator[Ensemble]:
-    """So many servers in a process of their own.
+    """Start this many ZooKeeper servers from a separate process, and yield the ensemble.
 
-    As Java processes where that is possible at once: a third less processor time than as containers, for the
-    same servers. What is about containers starts its own.
+    The servers are Java processes if Java is ready to use, which takes a third less processor time than
+    containers. Tests of containers start their own servers.
     """
     require_zookeeper()
     command = [sys.executable, "-m", "lab", "servers", "--servers", str(servers), "--json"]
@@ -167,13 +172,13 @@ def laboratory(servers: int) -> Iterator[Ensemble]:
 
 @pytest.fixture(scope="session")
 def ensemble(real_ensemble: Ensemble) -> Ensemble:
-    """The servers of a test; in tests/integration they may be simulated ones."""
+    """Return the test's ensemble. In tests/integration it may be a simulated one."""
     return real_ensemble
 
 
 @pytest.fixture(scope="session")
 def real_ensemble() -> Iterator[Ensemble]:
-    """Three servers; or those of ``ZK_HOSTS``."""
+    """Yield three new servers, or the servers of ``ZK_HOSTS`` if that is set."""
     if hosts := os.environ.get("ZK_HOSTS"):
         yield Ensemble(hosts, os.environ.get("LAB_CONTROL"))
         return
@@ -183,35 +188,35 @@ def real_ensemble() -> Iterator[Ensemble]:
 
 @pytest.fixture
 def servers(ensemble: Ensemble) -> Iterator[Servers]:
-    """Orders to the servers; whatever the test did to them is mended."""
-    orders = ensemble.servers()
-    yield orders
-    orders.mend()
+    """Yield a controller of the servers, and undo all faults after the test."""
+    controller = ensemble.servers()
+    yield controller
+    controller.mend()
 
 
 def synced(client: Any) -> Any:
-    """The same client, once its server lags behind nobody."""
+    """Wait until the client's server has caught up with the leader, and return the client."""
     zk.wait(client.sync_async("/"), zk.Deadline(20))
     return client
 
 
 def listed(client: Any, path: str) -> list[str]:
-    """The children that a znode has by now, whoever has made them."""
+    """Return the sorted children of a znode after a sync, so that other clients' writes are included."""
     return sorted(zk.wait(synced(client).get_children_async(path), zk.Deadline(20)))
 
 
 @contextmanager
 def visit(hosts: str) -> Iterator[Any]:
-    """A client for a moment, of a server that lags behind nobody.
+    """Yield a short-lived client whose server has caught up with the leader.
 
-    Not for longer: while a test waits for processes its green threads stand still, and its session runs out.
+    Do not keep the client: while a test waits for a process, its green threads stop and the session expires.
     """
     with zk.session(hosts, session_timeout_s=STEADY_SESSION_S, deadline_s=30) as client:
         yield synced(client)
 
 
 def znodes_below(hosts: str, *roots: str) -> set[str]:
-    """Every znode below these."""
+    """Return the paths of all znodes below these roots."""
 
     def tree(root: str) -> Iterator[str]:
         with suppress(NoNodeError):
@@ -224,7 +229,7 @@ def znodes_below(hosts: str, *roots: str) -> set[str]:
 
 
 class Place:
-    """A root of its own for one test, and whoever connects to it; all gone afterwards."""
+    """A chroot for one test. Closing it removes the chroot and closes its clients, links and roles."""
 
     def __init__(self, hosts: str) -> None:
         self.hosts = hosts
@@ -239,26 +244,26 @@ class Place:
         prepare(self.client(), zk.Deadline(30))
 
     def client(self, link: Link | None = None, session_s: float = SESSION_S) -> Any:
-        """A session of its own, through ``link`` if one is given: short then, by default."""
+        """Return a client with a new session. ``session_s`` applies only to a client behind a ``link``."""
         hosts, session_s = (self.hosts, STEADY_SESSION_S) if link is None else (link.hosts, session_s)
         client = zk.connect(hosts, chroot=self.chroot, session_timeout_s=session_s, deadline_s=30)
         self._closing.callback(zk.disconnect, client)
         return client
 
     def link(self, hosts: str = "") -> Link:
-        """A link that can be cut; to these servers alone, if some are named."""
+        """Return a link that can be cut, to the given servers or by default to all servers."""
         link: Link = around().link(hosts or self.hosts)
         self._closing.callback(link.close)
         return link
 
     def all_servers_know(self) -> None:
-        """Return when no server lags behind what is written by now: for what looks only once."""
+        """Wait until every server has all writes so far. Call this before code that reads only once."""
         for server in self.hosts.split(","):
             with visit(server):
                 pass
 
     def started(self, role: Any) -> Any:
-        """``role``, started now and stopped at the end."""
+        """Start ``role`` and return it. It is stopped at the end of the test."""
         role.start()
         self._closing.callback(role.stop)
         return role
@@ -269,7 +274,7 @@ class Place:
 
 @pytest.fixture
 def place(ensemble: Ensemble) -> Iterator[Place]:
-    """A chroot with the roots in it, on three real servers."""
+    """Yield a new chroot on the ensemble, with the top-level znodes already created."""
     here = Place(ensemble.hosts)
     try:
         here.open()
@@ -279,12 +284,12 @@ def place(ensemble: Ensemble) -> Iterator[Place]:
 
 
 def leader_of(servers: Servers) -> int:
-    """The server that leads; one that is too busy to say so within a second is asked again."""
+    """Return the leader's number. A server that does not answer within a second is asked again."""
     return int(eventually(servers.leader, what="a server leads"))
 
 
 def follower_of(servers: Servers) -> ServerStatus:
-    """A server that follows."""
+    """Wait until some server is a follower, and return its status."""
 
     def look() -> ServerStatus | None:
         return next((status for status in servers.status() if status.mode == "follower"), None)
@@ -293,12 +298,12 @@ def follower_of(servers: Servers) -> ServerStatus:
 
 
 def descriptors() -> int:
-    """How many this process has open."""
+    """Return the number of file descriptors that this process has open."""
     return len(os.listdir("/dev/fd"))  # noqa: PTH208 (a Path would open one more)
 
 
 def listening(pid: int | str = "self") -> set[str]:
-    """The addresses on which a process listens, as its /proc has them."""
+    """Return the TCP addresses on which a process listens, in the format of /proc."""
     sockets = set()
     for handle in Path(f"/proc/{pid}/fd").iterdir():
         with suppress(OSError):  # closed meanwhile
@@ -309,14 +314,17 @@ def listening(pid: int | str = "self") -> set[str]:
 
 @contextmanager
 def nobody_listens() -> Iterator[int]:
-    """A port of this machine where nobody listens, and that nobody else is given meanwhile: it is taken."""
+    """Yield a local port that refuses connections. It stays bound, so no other process can take it."""
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         yield taken.getsockname()[1]
 
 
 def until(condition: Callable[[], Any], seen: Callable[[], object], within_s: float = 100.0) -> Any:
-    """As ``eventually``, for what other processes do; where it never comes, ``seen`` tells what there is."""
+    """Wait like ``eventually``, but with blocking sleeps, for something that another process does.
+
+    After a timeout, the failure message includes the result of ``seen()``.
+    """
     deadline = time.monotonic() + within_s
     while not (met := condition()):
         assert time.monotonic() < deadline, f"not within {within_s:g} s; last seen: {seen()}"
@@ -325,9 +333,10 @@ def until(condition: Callable[[], Any], seen: Callable[[], object], within_s: fl
 
 
 def eventually(look: Callable[[], Any], timeout_s: float = 100.0, what: str = "") -> Any:
-    """Wait until ``look()`` is true and return it; on failure, show what it was last.
+    """Wait until ``look()`` is true, and return its result. A timeout shows the last result.
 
-    Longer than the product's own safety nets take (45 s, give or take a quarter), as patience costs nothing.
+    The default timeout is longer than the product's periodic rechecks (45 s, give or take a quarter). A
+    long timeout does not slow a passing test.
     """
 
     deadline = zk.Deadline(timeout_s)

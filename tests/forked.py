@@ -1,6 +1,6 @@
-"""A Python command in a fork of this process, which has imported nearly all that it needs.
+"""These helpers run a Python command in a fork of this process, which has already done most imports.
 
-At a tenth of the cost it is a process like any other: with its own output, status, signals and environment.
+The fork costs a tenth of a new interpreter, and still has its own output, status, signals and environment.
 """
 
 import os
@@ -16,20 +16,21 @@ _REAL = subprocess.Popen
 
 
 def start(act, *arguments, environ=None, **options):
-    """As ``subprocess.Popen``, but what it does is ``act(*arguments)``; the result is its status."""
+    """Return a ``subprocess.Popen`` that runs ``act(*arguments)`` and exits with the result as its status."""
     become = partial(_become, act, arguments, os.environ if environ is None else environ)
-    with warnings.catch_warnings(action="ignore"):  # eventlet's, of a fork: no hub of ours goes on in it
+    # eventlet warns of forks, but the child does not use our hub
+    with warnings.catch_warnings(action="ignore"):
         return _REAL(["true"], preexec_fn=become, **options)
 
 
 def module(name, *arguments):
-    """``python -m name arguments``."""
+    """Run a module as ``python -m name arguments`` does."""
     sys.argv = [name, *arguments]
     runpy.run_module(name, run_name="__main__", alter_sys=True)
 
 
 def _become(act, arguments, environ):
-    """Never returns."""
+    """Run ``act`` in the child process and exit. This function never returns."""
     status = 1
     try:
         os.closerange(3, 1024)  # until one of them is closed, the parent waits for an exec
@@ -40,11 +41,13 @@ def _become(act, arguments, environ):
         warnings.resetwarnings()
         warnings.simplefilter("ignore")
         sys.stdin = os.fdopen(0, encoding="utf-8", closefd=False)
-        sys.stdout, sys.stderr = (os.fdopen(one, "w", encoding="utf-8", closefd=False) for one in (1, 2))
+        sys.stdout, sys.stderr = (
+            os.fdopen(descriptor, "w", encoding="utf-8", closefd=False) for descriptor in (1, 2)
+        )
         status = act(*arguments) or 0
     except SystemExit as ended:
         status = ended.code or 0
-    except BaseException:  # noqa: BLE001 (as Python itself: told, and the status is 1)
+    except BaseException:  # noqa: BLE001 (like Python itself: print it and exit with status 1)
         traceback.print_exc()
     finally:
         sys.stdout.flush()

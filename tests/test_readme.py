@@ -1,4 +1,4 @@
-"""The README starts a new user: its first screen has the commands, and they run."""
+"""These tests check that the README begins with the commands for a new user, and that they work."""
 
 import re
 
@@ -15,10 +15,10 @@ def test_the_readme_begins_with_the_demo_and_the_tests():
     assert LINES[:2] == ["make demo", "make test"]
 
 
-def test_make_lab_starts_five_workers_and_a_killed_one_again():
-    """What `--restart` does is tried in tests/lab/test_up.py."""
-    given = _parser().parse_args(expanded(["lab"]))
-    assert (given.command, given.restart, given.workers, given.port) == (up, True, 5, 8080)
+def test_make_lab_starts_five_workers_with_restart():
+    """The effect of `--restart` is tested in tests/lab/test_up.py."""
+    options = _parser().parse_args(expanded(["lab"]))
+    assert (options.command, options.restart, options.workers, options.port) == (up, True, 5, 8080)
 
 
 def test_the_sample_output_is_what_its_command_prints():

@@ -1,4 +1,4 @@
-"""Where the demos of these tests find ZooKeeper, and the default runs that many tests look at."""
+"""These fixtures provide servers and workers for the demos, and the default runs that many tests share."""
 
 import json
 import subprocess
@@ -28,20 +28,20 @@ from tests.demos.playing import SCRIPTS, Played, play, roots
 
 @dataclass(frozen=True)
 class DefaultRun:
-    """A run without any option that changes what is shown, with what it recorded and left in ZooKeeper."""
+    """A demo run with default options, its history, and the roots that it left in ZooKeeper."""
 
     played: Played
     history: History
     left_in_zookeeper: set[str]
 
     def said_in(self, act):
-        """An act on one line, however the screen has wrapped it."""
+        """Return the text of an act (counted from 1) as one line, regardless of wrapping."""
         return " ".join(" ".join(self.played.acts[act - 1]).split())
 
 
 @pytest.fixture(scope="session")
 def simulate():
-    """Plays a demo with options on simulated servers, always with the same seed: see simulating.py."""
+    """Yield a function that runs a demo on simulated servers with a fixed seed. See simulating.py."""
     environ = surroundings("POD_NAME", "LOGLEVEL") | REPEATABLE
     command, pipe = [sys.executable, "-m", "tests.demos.simulating"], subprocess.PIPE
     with subprocess.Popen(command, cwd=ROOT, env=environ, stdin=pipe, stdout=pipe, text=True) as parent:
@@ -61,7 +61,7 @@ def simulate():
 
 @pytest.fixture(scope="session", params=["simulated", pytest.param("real", marks=pytest.mark.whole)])
 def default_run(request, simulate, tmp_path_factory):
-    """Runs a demo as `make demo` does, its servers' owner at hand; once, when it is first asked for."""
+    """Return a function that runs a demo as `make demo` does, with server faults, and caches the run."""
     folder = tmp_path_factory.mktemp("histories")
 
     @cache
@@ -74,7 +74,7 @@ def default_run(request, simulate, tmp_path_factory):
             zookeeper = {"ZK_HOSTS": ensemble.hosts, "LAB_CONTROL": ensemble.control or ""}
             before = roots(ensemble.hosts)
             played = play(demo, "--history", str(file), zookeeper=zookeeper)
-            # The machine stood still, so an act is shown twice, or nothing could be decided: once more.
+            # A stall of the machine repeated an act or prevented a verdict, so run the demo once more.
             if played.status == IN_DOUBT or (played.status == 0 and "(disturbed: " in played.stdout):
                 played = play(demo, "--history", str(file), zookeeper=zookeeper)
             left = {root for root in roots(ensemble.hosts) - before if root.startswith(f"{demo}-")}
@@ -85,7 +85,7 @@ def default_run(request, simulate, tmp_path_factory):
 
 @dataclass(frozen=True)
 class SingleServer:
-    """A ZooKeeper of one server that no other test uses: stopping it is an outage of everything."""
+    """A one-server ZooKeeper that no other test uses. Stopping the server causes a total outage."""
 
     zookeeper: dict[str, str]
     hosts: str
@@ -100,7 +100,7 @@ def laboratory_of_one():
 
 @pytest.fixture
 def single_server(laboratory_of_one):
-    """Serving, and with nothing under ``/demos``, before and after the test."""
+    """Yield the single server. After the test it is restored and ``/demos`` is emptied."""
     yield laboratory_of_one
     laboratory_of_one.servers.mend()
     with visit(laboratory_of_one.hosts) as client:
@@ -110,7 +110,7 @@ def single_server(laboratory_of_one):
 
 @dataclass(frozen=True)
 class Pods:
-    """Five live workers, as processes, on the shared ensemble; healed before each test that asks."""
+    """Five live worker processes on the shared ensemble. The ``pods`` fixture heals them before a test."""
 
     workers: Workers
     hosts: str
@@ -124,45 +124,45 @@ class Pods:
         return [worker.pod for worker in self.workers.all]
 
     def sessions(self):
-        """The main session of each worker that is there now."""
+        """Return the id of the main session of each registered worker."""
         with visit(self.hosts) as client:
             asked = {pod: client.exists_async(paths.node(pod)) for pod in self.names}
             found = {pod: zk.wait(result, zk.Deadline(20)) for pod, result in asked.items()}
             return {pod: stat.ephemeralOwner for pod, stat in found.items() if stat is not None}
 
     def hosting(self):
-        """Who hosts a replica of the cluster at work now."""
+        """Return the names of the workers that currently host a replica of the live cluster."""
         with visit(self.hosts) as client:
             slots = zk.wait(client.get_children_async(paths.HOSTS), zk.Deadline(20))
             found = [zk.get(client, f"{paths.HOSTS}/{slot}", zk.Deadline(20)) for slot in slots]
             return {data.decode() for data, _ in filter(None, found)}
 
     def folders(self):
-        """What guests have left on the workers' disks."""
-        return [str(path) for one in self.workers.all for path in (one.backup_dir / "guests").glob("*")]
+        """Return the folders that guests have left on the workers' disks."""
+        return [str(path) for worker in self.workers.all for path in (worker.backup_dir / "guests").glob("*")]
 
     def without_guests(self):
-        """Whether nothing of a guest is left: no link's port, no disk."""
+        """Return whether no guest has left a listening port or a folder."""
         return not self.folders() and not any(self.guests_ports(pod) for pod in self.names)
 
     def guests_ports(self, pod):
-        """Ports on which its process listens for guests' links, three for each; its own two don't count."""
-        return len(listening(self.workers.named(pod).pid)) - 2  # that of the page, and that of the probes
+        """Return the number of ports on which a worker listens for guests' links (three per guest)."""
+        return len(listening(self.workers.named(pod).pid)) - 2  # minus the web UI and the probes
 
     def heal(self):
-        """All of them alive and ready."""
+        """Restart dead workers, and wait until all workers are ready and registered."""
 
         def ready():
-            self.workers.revive()  # also one whose process ends only now, though its session is over
+            self.workers.revive()  # in the loop, because a process may exit after its session has ended
             return not any(worker.unready() for worker in self.workers.all)
 
         until(ready, lambda: "not all workers are ready")
         until(lambda: len(self.sessions()) == len(self.names), self.sessions)
 
 
-@pytest.fixture(scope="package")  # five others, of the same names, are in other packages
+@pytest.fixture(scope="package")  # other packages start five workers with the same names
 def five_workers(ensemble):
-    with GuardedDirectory() as den, Workers(5, ensemble.hosts, den, print_to_stderr) as workers:
+    with GuardedDirectory() as directory, Workers(5, ensemble.hosts, directory, print_to_stderr) as workers:
         yield Pods(workers, ensemble.hosts)
 
 

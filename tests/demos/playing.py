@@ -1,7 +1,7 @@
-"""Running a demo as a user does: a process of its own, watched line by line, with a hard end.
+"""These helpers run a demo as a user does, in a separate process, and read its output as it appears.
 
-Each gets a directory of its own for temporary files. Its path stands in the environment of the demo and of
-whatever the demo starts, so what is left behind, in processes or in files, can be told from everybody else's.
+Each run has a timeout and its own temporary directory. The directory's path is in the environment of the
+demo and of its children. That path identifies the processes and files that a run leaves behind.
 """
 
 import os
@@ -31,7 +31,7 @@ SCRIPTS = {
     "hard": "demo_hard_quorum.py",
 }
 DEMOS = tuple(SCRIPTS)
-# A default run takes half a minute; this is for a machine that is busy elsewhere.
+# A default run takes half a minute. The timeout allows for a busy machine.
 RUN_S = 210.0
 
 _ACT = re.compile(r"Act \d+: ")
@@ -39,10 +39,10 @@ _ACT = re.compile(r"Act \d+: ")
 
 @dataclass(frozen=True)
 class Played:
-    """A run that has ended.
+    """The result of a finished demo run.
 
     Attributes:
-        left: its processes and temporary files that were still there afterwards.
+        left: The run's processes and temporary files that still existed afterwards.
     """
 
     demo: str
@@ -58,17 +58,17 @@ class Played:
 
     @property
     def verdict(self):
-        """The last line."""
+        """The last line of standard output."""
         return self.lines[-1] if self.lines else ""
 
     @property
     def notes(self):
-        """The lines about the notes' listing."""
+        """The lines with the verdict on the naive version."""
         return [line for line in self.lines if line.startswith("NOTES ")]
 
     @property
     def acts(self):
-        """The lines of each act, its title first, without the blank ones around it and the ending."""
+        """The lines of each act, title first, without trailing blank lines and the final verdicts."""
         return acts_in(self.stdout)
 
     @property
@@ -100,6 +100,7 @@ def all_held(runs):
 
 
 def acts_in(text):
+    """Split a demo's output into acts, each a list of lines."""
     acts = []
     for line in text.splitlines():
         if line.startswith(("NOTES ", "VERDICT ")):
@@ -112,12 +113,11 @@ def acts_in(text):
 
 
 class Playing:
-    """A run that is going on; used with ``with``, it is gone afterwards whatever happens.
+    """A running demo. As a context manager it removes the run's processes and files on exit.
 
     Args:
-        zookeeper: ``ZK_HOSTS`` and the like, as a user exports them; whatever the tests' own environment says
-            of ZooKeeper is not passed on.
-        talkative: give it a pipe to read from (:meth:`enter`); else its input is empty.
+        zookeeper: ``ZK_HOSTS`` and related variables. Those of the test process are not passed on.
+        talkative: Give the demo a pipe as its input, for :meth:`enter`. Otherwise its input is empty.
     """
 
     def __init__(self, demo, *options, zookeeper, talkative=False):
@@ -172,7 +172,7 @@ class Playing:
         return "".join(self._err)
 
     def wait_for(self, text, within_s=RUN_S):
-        """Until it has printed ``text`` on standard output."""
+        """Wait until the demo has printed ``text`` on standard output."""
         deadline = time.monotonic() + within_s
         while text not in self.stdout:
             ended = self.process.poll() is not None
@@ -184,21 +184,21 @@ class Playing:
             time.sleep(0.02)
 
     def wait_for_the_load(self):
-        """Until its act with the load has begun, and a little longer: into the middle of it."""
+        """Wait until the workload has been running for a second."""
         self.wait_for("; faults: ")
         time.sleep(1.0)
 
     def enter(self):
-        """The user presses Enter."""
+        """Press Enter."""
         self.process.stdin.write("\n")
         self.process.stdin.flush()
 
     def leave_alone(self):
-        """The user presses Enter no more: from now on it waits for nobody."""
+        """Close the demo's input, so that it stops waiting for Enter."""
         self.process.stdin.close()
 
     def send(self, number):
-        """A signal to the demo alone."""
+        """Send a signal to the demo's process, but not to its children."""
         self.process.send_signal(number)
 
     def kill(self):
@@ -208,7 +208,7 @@ class Playing:
     # -- at the end --
 
     def finish(self, within_s=RUN_S):
-        """How it ended; if it doesn't in time, it is killed, and what it had said is shown."""
+        """Wait for the demo and return its result. After a timeout, kill it and fail with its output."""
         try:
             status = self.process.wait(within_s)
         except subprocess.TimeoutExpired:
@@ -219,7 +219,7 @@ class Playing:
         return Played(self.demo, status, self.stdout, self.stderr, self.left(), seconds)
 
     def left(self):
-        """Processes and files of this run that are there now."""
+        """Return the files and processes of this run that exist now."""
         files = [str(path) for path in Path(self.mark).iterdir()]
         return files + [line for _, line in processes_of(self.mark)]
 
@@ -233,30 +233,30 @@ class Playing:
 
     @property
     def _by_letters(self):
-        """A prompt is a line that doesn't end: who answers it must see it as it comes."""
+        """Whether to read by characters. A prompt has no newline, so reading by lines would miss it."""
         return self.process.stdin is not None
 
 
 def play(demo, *options, zookeeper, within_s=RUN_S):
-    """A whole run."""
+    """Run a demo to its end, and return the result."""
     with Playing(demo, *options, zookeeper=zookeeper) as playing:
         return playing.finish(within_s)
 
 
 def simulated(demo, *options, seed=5):
-    """A whole run without servers: the same acts and the same endings, in a second or two."""
+    """Run a demo on simulated servers, which gives the same acts and verdicts in a second or two."""
     return play(demo, "--simulated", "--seed", str(seed), *options, zookeeper={})
 
 
 def play_at_once(runs, zookeeper, within_s=RUN_S):
-    """Several at the same time, each (demo, options...); in their order."""
+    """Run several demos concurrently, each given as (demo, *options). Return the results in order."""
     with ExitStack() as closing_all:
         playing = [closing_all.enter_context(Playing(*run, zookeeper=zookeeper)) for run in runs]
-        return [one.finish(within_s) for one in playing]
+        return [process.finish(within_s) for process in playing]
 
 
 def processes_of(mark):
-    """(id, command) of the processes in whose environment ``mark`` stands."""
+    """Return (pid, command) for each process whose command line or environment contains ``mark``."""
     processes = running_processes(with_environment=True)
     return [(pid, line[:200]) for pid, line in processes.items() if mark in line]
 
@@ -268,14 +268,14 @@ def _end_all(mark):
 
 
 def roots(hosts):
-    """What stands under ``/demos`` now."""
+    """Return the names of the children of ``/demos``."""
     with visit(hosts) as client:
         zk.ensure(client, (paths.DEMOS,), zk.Deadline(10))
         return set(zk.wait(client.get_children_async(paths.DEMOS), zk.Deadline(10)))
 
 
 def assert_one_line(text, *parts):
-    """One line that says all of ``parts``, whatever its case, and no traceback."""
+    """Assert that the text is one line, has no traceback, and contains all ``parts`` in any case."""
     assert text.endswith("\n"), text
     assert text.count("\n") == 1, text
     assert "Traceback" not in text, text

@@ -1,7 +1,7 @@
-"""The demos on simulated servers, each run forked from this process, which has imported everything already.
+"""This program runs demos on simulated servers. It does the imports once and forks for each run.
 
-That takes a quarter of the time of the run that a user starts. A request is a line of JSON: a folder, the
-script, its options; the answer is the exit status.
+A forked run takes a quarter of the time of a normal one. Each request is a line of JSON with a folder, the
+script and its options. The response is the exit status.
 """
 
 import json
@@ -18,7 +18,7 @@ _TOP = Path(__file__).resolve().parents[2]
 
 
 def serve():
-    """As lab/simulated/__main__.py does it, but for the fork after what all runs have in common."""
+    """Set up the simulation as lab/simulated/__main__.py does, then fork once for each request."""
     hub = clock.begin(SEED)
     hub.most_steps = None
     from lab.simulated.edges import put_in_place
@@ -34,7 +34,7 @@ def serve():
 
 
 def play(folder, *arguments):
-    """Never returns: a demo ends its process."""
+    """Run a demo with its standard streams in ``folder``. The demo exits, so this never returns."""
     for number, name in enumerate(("in", "out", "err")):
         os.dup2(os.open(f"{folder}/{name}", os.O_RDWR | os.O_CREAT), number)
     os.environ["TMPDIR"], tempfile.tempdir = f"{folder}/own", None

@@ -1,4 +1,4 @@
-"""The week among the examples, in all places where the course's own three are."""
+"""These tests check that an added course module works wherever the three built-in ones do."""
 
 from subprocess import DEVNULL
 
@@ -23,16 +23,16 @@ def successor(states):
 
 @pytest.fixture
 def own_folder(tmp_path):
-    """What a reader of docs/another-week.md has made: each listing in the file that its heading names."""
+    """Return a folder with each listing of docs/another-week.md in the file that its heading names."""
     for block in blocks("docs/another-week.md"):
         (tmp_path / block.heading.rpartition(": ")[2]).write_text(f"{block.text}\n", encoding="utf-8")
     return tmp_path
 
 
-def test_a_week_is_made_by_the_page_alone_wherever_one_stands(own_folder):
+def test_a_module_built_from_the_docs_works_in_any_folder(own_folder):
     def run(*words):
-        done = python("-m", *words, cwd=own_folder, env=surroundings() | {"PYTHONPATH": str(ROOT)})
-        return done.stdout.splitlines()[-1]
+        process = python("-m", *words, cwd=own_folder, env=surroundings() | {"PYTHONPATH": str(ROOT)})
+        return process.stdout.splitlines()[-1]
 
     assert run("lab", "demo", "guests", "--simulated", "--seed", "1").startswith("VERDICT held: ")
     assert run("proof", "simulate", "--world", "guests", "--seeds", "3").startswith("VERDICT held: ")
@@ -45,12 +45,12 @@ def test_a_week_is_made_by_the_page_alone_wherever_one_stands(own_folder):
     assert run("homework", "guests") == "SCORE 100 of 100: every promise held"
 
 
-def test_by_the_notes_version_money_is_gone_and_the_full_one_holds_and_blocks():
+def test_naive_commit_loses_money_and_two_phase_commit_holds_but_blocks():
     script = WEEK / "demo_commit.py"  # by its path, from anywhere
-    done = python(script, "--simulated", "--seed", "1", "--step", stdin=DEVNULL)
-    assert done.returncode == 0, str(done)
-    said = " ".join(done.stdout.split())
-    notes, successor, blocked, load = said.split("Act ")[2:]
+    process = python(script, "--simulated", "--seed", "1", "--step", stdin=DEVNULL)
+    assert process.returncode == 0, str(process)
+    output = " ".join(process.stdout.split())
+    notes, successor, blocked, load = output.split("Act ")[2:]
     assert notes.count("together 190, of 200") == 2
     assert 'NOTES violated: north has "transfer-1", and south has nothing of it' in load
     assert "one has heard 'committed'" in successor
@@ -63,7 +63,7 @@ def test_by_the_notes_version_money_is_gone_and_the_full_one_holds_and_blocks():
 
 
 @pytest.mark.whole
-def test_a_step_of_the_pages_lesson_plays_it_on_the_servers_of_the_laboratory(browser):
+def test_a_lesson_step_in_the_web_ui_runs_the_commit_demo(browser):
     with supervisor() as lab:
         running = Running(lab.start("up", "--week", "commit", "--json", "--port", "0"))
         page = browser.new_page()
@@ -77,7 +77,7 @@ def test_a_step_of_the_pages_lesson_plays_it_on_the_servers_of_the_laboratory(br
         page.close()
 
 
-def test_its_assignment_is_graded(tmp_path):
+def test_the_commit_assignment_is_graded(tmp_path):
     answer = tmp_path / "commit.py"
     answer.write_text(RIGHT, encoding="utf-8")
     assert with_a_pencil("commit", answer) == ["", ""]
@@ -92,7 +92,7 @@ def test_its_assignment_is_graded(tmp_path):
 
 @pytest.mark.whole
 @pytest.mark.timeout(600)
-def test_a_right_answer_has_all_points_and_each_mutant_is_convicted(tmp_path):
+def test_a_right_answer_gets_full_marks_and_each_mutant_is_detected(tmp_path):
     answer = tmp_path / "commit.py"
     answer.write_text(RIGHT, encoding="utf-8")
     graded = python("-m", "homework", "commit", str(answer), cwd=ROOT, timeout=300)

@@ -1,4 +1,4 @@
-"""The notes' functions, called as the notes call them: with kazoo's usual client, on an empty ZooKeeper."""
+"""These tests call the course notes' functions as the notes do: with a plain kazoo client and no znodes."""
 
 import sys
 import tempfile
@@ -25,7 +25,7 @@ from app.zookeeper.lock import acquire_for_session
 from tests.commands import python, surroundings
 from tests.conftest import Place, eventually, visit, znodes_below
 
-# In a prompt's own process, as a student types it.
+# What a student types at a Python prompt. It runs in a separate process.
 PROMPT = """
     from demo_easy_eventual import *
     from demo_medium_primary_backup import *
@@ -39,7 +39,7 @@ PROMPT = """
 
 @pytest.fixture
 def plain(ensemble, monkeypatch, tmp_path):
-    """A client with kazoo's own threads, in a store that has nothing in it."""
+    """Yield a kazoo client with the default threading handler, in an empty chroot."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(easy, "global_app_config", dict(INITIAL))
     place = Place(ensemble.hosts)
@@ -54,12 +54,12 @@ def plain(ensemble, monkeypatch, tmp_path):
         remove(root, place.chroot, zk.Deadline(20))
 
 
-def test_a_quorum_write_is_read_by_the_next_call_and_of_a_call_stays_what_it_stored(plain, ensemble):
+def test_a_quorum_write_is_read_back_and_calls_leave_only_their_data(plain, ensemble):
     with pytest.raises(TooFewReplicas, match="never created"):
         hard.quorum_read("obj", client=plain)
     assert hard.quorum_write(b"x", "obj", client=plain) is True
     assert hard.quorum_read("obj", client=plain) == b"x"
-    plain.sync("/")  # the hosts are clients of their own
+    plain.sync("/")  # the hosts wrote through other sessions
     assert sorted(plain.get_children("/objects/obj")) == [f"replica_{i}" for i in range(1, 6)]
     assert plain.get_children("/hosts") == [], "the hosts end with the call"
     before = znodes_below(ensemble.hosts, plain.chroot)
@@ -69,7 +69,7 @@ def test_a_quorum_write_is_read_by_the_next_call_and_of_a_call_stays_what_it_sto
     assert new == {f"{plain.chroot}/config", f"{plain.chroot}/config/mapreduce_params"}
 
 
-def test_where_replicas_have_hosts_a_call_by_hand_brings_no_others(plain):
+def test_a_call_starts_no_hosts_if_a_replica_already_has_one(plain):
     with by_hand.session(plain) as own:
         host = ReplicaHost(own, 1, "host-1")
         host.start()
@@ -79,10 +79,10 @@ def test_where_replicas_have_hosts_a_call_by_hand_brings_no_others(plain):
         host.stop()
 
 
-def test_a_synchronous_write_has_two_disks_that_stay(plain):
+def test_a_synchronous_write_persists_on_two_disks(plain):
     for payload in ("a payload", b"\xff"):
         answer = medium.master_synchronous_write(payload, client=plain)
-        plain.sync("/")  # the pair are clients of their own
+        plain.sync("/")  # the primary and the backup wrote through other sessions
         stored = payload.encode() if isinstance(payload, str) else payload
         assert answer["status"] == "success"
         assert plain.exists(f"/jobs/{answer['job_id']}/backup_ack")
@@ -91,7 +91,7 @@ def test_a_synchronous_write_has_two_disks_that_stay(plain):
     assert plain.get_children("/election") == [], "the pair ends with the call"
 
 
-def test_beside_a_pair_at_work_a_synchronous_write_is_refused_and_joins_nobody(plain, tmp_path):
+def test_a_synchronous_write_is_refused_while_another_primary_is_active(plain, tmp_path):
     with by_hand.session(plain) as own:
         member = Member(own, "worker-1", Disk(tmp_path / "worker-1"))
         member.start()
@@ -115,7 +115,7 @@ def test_the_listener_acknowledges_from_kazoos_own_watch(plain):
     assert by_hand.disk("backup").load("job-1", sha256(b"as the notes' master does"))
 
 
-def test_a_pushed_update_reaches_the_watch_and_nonsense_changes_nothing(plain, caplog):
+def test_a_pushed_update_reaches_the_watch_and_invalid_data_is_ignored(plain, caplog):
     plain.DataWatch("/config/mapreduce_params", easy.watch_global_config)
     assert easy.global_app_config == INITIAL
     assert easy.master_push_update(client=plain).value == {"chunk_size": 2048}
@@ -199,8 +199,10 @@ def test_forked_processes_can_read_after_their_parent_has_written():
         with multiprocessing.get_context("fork").Pool(3) as pool:
             print(pool.map_async(quorum_read, ["obj"] * 6).get(90))
     """
-    done = python("-m", "lab", "run", "--servers", "1", "--", sys.executable, "-c", textwrap.dedent(program))
-    assert done.stdout.splitlines() == [str([b"kept"] * 6)], done.stderr
+    process = python(
+        "-m", "lab", "run", "--servers", "1", "--", sys.executable, "-c", textwrap.dedent(program)
+    )
+    assert process.stdout.splitlines() == [str([b"kept"] * 6)], process.stderr
 
 
 @pytest.mark.whole
@@ -208,6 +210,6 @@ def test_at_a_prompt_no_client_is_needed_and_the_process_ends():
     prompt = (sys.executable, "-c", textwrap.dedent(PROMPT))
     with tempfile.TemporaryDirectory(prefix="hand-") as short:  # a socket's path has at most 100 letters
         environ = surroundings() | {"TMPDIR": short}
-        done = python("-m", "lab", "run", "--servers", "1", "--", *prompt, env=environ)
-    assert done.stdout.splitlines() == ["{'chunk_size': 2048}", "success", "True b'x'"], done.stderr
-    assert done.returncode == 0
+        process = python("-m", "lab", "run", "--servers", "1", "--", *prompt, env=environ)
+    assert process.stdout.splitlines() == ["{'chunk_size': 2048}", "success", "True b'x'"], process.stderr
+    assert process.returncode == 0

@@ -1,4 +1,4 @@
-"""Each demo as the class sees it: no option that changes what is shown, servers that are harmed meanwhile."""
+"""These tests check each demo as a class sees it: with default options and with server faults."""
 
 import importlib
 from types import SimpleNamespace
@@ -14,7 +14,7 @@ from tests.docs.pages import blocks
 pytestmark = pytest.mark.parametrize("demo", DEMOS)
 
 
-def test_the_notes_are_violated_the_full_protocol_holds_and_nothing_is_left(demo, default_run):
+def test_naive_version_fails_full_protocol_holds_and_nothing_is_left(demo, default_run):
     run = default_run(demo)
     played = run.played
     assert played.lines[-2:-1] == played.notes, str(played)
@@ -34,16 +34,16 @@ def test_every_act_fits_on_a_screen_and_has_no_colour_in_a_pipe(options, demo, d
     assert "\x1b" not in played.stdout
 
 
-def test_the_page_of_demos_shows_these_acts(demo, default_run):
-    outputs = [one for one in blocks("docs/demos.md") if one.kind == "text"]
-    page = next(one for one in outputs if one.heading.lower().startswith(f"{demo}:"))
+def test_the_docs_show_the_same_act_titles(demo, default_run):
+    outputs = [block for block in blocks("docs/demos.md") if block.kind == "text"]
+    page = next(block for block in outputs if block.heading.lower().startswith(f"{demo}:"))
     played = default_run(demo).played
     shown = [act[0] for act in acts_in(page.text)]
     titles = [act[0].replace(" in two processes", "") for act in played.acts]  # the page's run is simulated
     assert shown == titles, "stale: python -m docs.generate.outputs"
 
 
-def test_the_acts_come_in_the_order_of_the_lesson_with_the_same_fault_for_both_protocols(demo, default_run):
+def test_acts_are_in_lesson_order_with_the_same_fault_for_both_protocols(demo, default_run):
     run = default_run(demo)
     opening, notes, full, *further = [act[0] for act in run.played.acts]
     cast = {"easy": "five replicas", "medium": "who takes part", "hard": "5 hosts"}[demo]
@@ -65,7 +65,7 @@ def test_the_acts_come_in_the_order_of_the_lesson_with_the_same_fault_for_both_p
         assert " held: " in run.said_in(3)
 
 
-def test_the_load_ran_under_faults_and_the_history_tells_of_them(demo, default_run):
+def test_the_workload_runs_under_faults_that_the_history_records(demo, default_run):
     run = default_run(demo)
     load = run.said_in(len(run.played.acts))
     assert "meanwhile: no fault" not in load
@@ -73,7 +73,7 @@ def test_the_load_ran_under_faults_and_the_history_tells_of_them(demo, default_r
     assert {"cut", "heal", "crash", "restart"} & {fault.op for fault in run.history.faults}
 
 
-def test_the_history_judged_again_gives_the_same_verdicts(demo, default_run):
+def test_rechecking_the_history_gives_the_same_verdicts(demo, default_run):
     run = default_run(demo)
     judge = importlib.import_module(SCRIPTS[demo].removesuffix(".py")).DEMO.judge
 
@@ -87,12 +87,12 @@ def test_the_history_judged_again_gives_the_same_verdicts(demo, default_run):
 
 
 def test_the_history_is_decidable(demo, default_run):
-    """The two protocols use different keys, no value is written to two, and what is read was written."""
+    """The protocols use different keys, no value goes to two keys, and every value read was written."""
     operations = default_run(demo).history.operations
     assert {op.key.partition("/")[0] for op in operations} == {"notes", "full"}
     writes = [op for op in operations if op.op == "write"]
     written = {(op.key, op.value) for op in writes}
     assert len(written) == len({op.value for op in writes})
     assert {(op.key, op.value) for op in answered_reads(operations) if op.value is not None} <= written
-    if demo == "hard":  # a register's values are unique altogether; a request may be made again
+    if demo == "hard":  # register writes are all unique; the other demos may repeat a request
         assert len({op.value for op in writes}) == len(writes)

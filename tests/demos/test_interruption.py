@@ -1,4 +1,4 @@
-"""A run that is ended in the middle removes what it made; what a killed one leaves, a later one sweeps."""
+"""These tests check that an interrupted run cleans up, and that a later run cleans up after a killed one."""
 
 import signal
 import time
@@ -17,7 +17,7 @@ from tests.demos.playing import Playing, roots
 pytestmark = pytest.mark.whole
 
 INTERRUPTED = 130
-# Nobody waits for the end of this load.
+# This workload is too long to finish during a test.
 ENDLESS = ("--protocol", "full", "--operations", "100000")
 
 
@@ -29,7 +29,7 @@ ENDLESS = ("--protocol", "full", "--operations", "100000")
         ("hard", signal.SIGINT, "; faults: "),
     ],
 )
-def test_a_signal_in_the_middle_ends_a_run_that_leaves_nothing(demo, number, where, single_server):
+def test_a_signal_ends_a_run_and_leaves_nothing(demo, number, where, single_server):
     with Playing(demo, *ENDLESS, zookeeper=single_server.zookeeper) as playing:
         playing.wait_for(where)
         time.sleep(1.0)
@@ -50,11 +50,11 @@ def test_ctrl_c_while_waiting_for_enter_leaves_nothing(single_server):
     assert roots(single_server.hosts) == set()
 
 
-def test_a_second_ctrl_c_waits_for_nobody_and_leaves_nothing_either(single_server):
+def test_a_second_ctrl_c_also_leaves_nothing(single_server):
     with Playing("hard", *ENDLESS, zookeeper=single_server.zookeeper) as playing:
         playing.wait_for_the_load()
         playing.send(signal.SIGINT)
-        time.sleep(0.2)  # two at the same moment are one
+        time.sleep(0.2)  # two simultaneous signals would be merged
         playing.send(signal.SIGINT)
         played = playing.finish()
     assert_interrupted(played)
@@ -68,7 +68,7 @@ def test_ctrl_c_before_zookeeper_has_answered_ends_at_once():
         assert_interrupted(playing.finish())
 
 
-def test_what_a_killed_run_leaves_a_later_one_sweeps_once_it_is_ownerless_and_old(single_server, monkeypatch):
+def test_a_killed_runs_root_is_swept_once_it_is_ownerless_and_old(single_server, monkeypatch):
     mine = f"{paths.DEMOS}/later"
     monkeypatch.setattr(run_of_a_demo, "ORPHANED_AFTER_S", 0.0)
     with Playing("hard", *ENDLESS, zookeeper=single_server.zookeeper) as playing:
@@ -104,7 +104,7 @@ def processes(playing):
 
 
 def catches_ctrl_c(pid):
-    """Whether this process has put a handler of its own in Python's place; told by /proc."""
+    """Return whether the process has installed its signal handlers, judging by SIGTERM in /proc."""
     status = Path(f"/proc/{pid}/status")
     if not status.exists():
         pytest.skip("no /proc here to tell")
@@ -114,13 +114,13 @@ def catches_ctrl_c(pid):
     return False
 
 
-def test_clients_that_reach_no_server_say_so_in_one_line(capfd):
+def test_clients_report_an_unreachable_server_in_one_line(capfd):
     load = RegisterLoad(
         links=["127.0.0.1:1"], chroot="/x", object_id="o", key="k", protocol="full", quorum=(1, 1, 1),
         operations=1, clients=1, seed=1, session_timeout_s=2,
     )  # fmt: skip
     with closing(ClientProcess(load)) as clients, pytest.raises(InDoubt):
         clients.history(zk.Deadline(100))
-    said = capfd.readouterr().err
-    assert said.startswith("a process of clients: ZooKeeper at 127.0.0.1:1 did not answer")
-    assert said.count("\n") == 1
+    stderr = capfd.readouterr().err
+    assert stderr.startswith("a process of clients: ZooKeeper at 127.0.0.1:1 did not answer")
+    assert stderr.count("\n") == 1

@@ -1,4 +1,4 @@
-"""``python -m app.look PATH``, and the line of ``--step`` that is pasted for it."""
+"""These tests cover ``python -m app.look PATH`` and the command for it that ``--step`` prints."""
 
 import sys
 from pathlib import Path
@@ -10,17 +10,17 @@ from app.demo.story import look_at
 from tests.conftest import nobody_listens
 
 
-def test_a_znode_is_shown_with_its_numbers_and_its_children(place, monkeypatch, capsys):
+def test_a_znode_is_shown_with_its_stat_and_children(place, monkeypatch, capsys):
     monkeypatch.setenv("ZK_HOSTS", place.hosts)
     place.client().create("/nodes/worker-1", b"\xffhello", ephemeral=True)
     assert look.main([f"{place.chroot}/nodes/worker-1"]) == 0
     assert look.main([f"{place.chroot}/nodes/"]) == 0
     assert look.main([f"{place.chroot}/nowhere"]) == 0
-    said = capsys.readouterr().out.splitlines()
-    assert "version 0, zxid 0x" in said[0]
-    assert "ephemeral: of session 0x" in said[0]
-    assert said[1] == "\ufffdhello"
-    assert said[-2:] == [f"  {place.chroot}/nodes/worker-1", f"{place.chroot}/nowhere does not exist"]
+    lines = capsys.readouterr().out.splitlines()
+    assert "version 0, zxid 0x" in lines[0]
+    assert "ephemeral: of session 0x" in lines[0]
+    assert lines[1] == "\ufffdhello"
+    assert lines[-2:] == [f"  {place.chroot}/nodes/worker-1", f"{place.chroot}/nowhere does not exist"]
 
 
 @pytest.mark.parametrize("argv", [[], ["nodes"], ["/a", "/b"]])
@@ -30,7 +30,7 @@ def test_bad_usage_is_one_line(argv, capsys):
     assert capsys.readouterr().err.count("\n") == 1
 
 
-def test_without_zookeeper_it_says_so(monkeypatch, capsys):
+def test_unreachable_zookeeper_is_reported_with_status_3(monkeypatch, capsys):
     monkeypatch.setattr(look, "PATIENCE_S", 0.5)
     with nobody_listens() as port:
         monkeypatch.setenv("ZK_HOSTS", f"127.0.0.1:{port}")
@@ -38,7 +38,7 @@ def test_without_zookeeper_it_says_so(monkeypatch, capsys):
     assert "did not answer" in capsys.readouterr().err
 
 
-def test_the_line_to_paste_names_a_server_and_the_python_that_has_the_packages(monkeypatch):
+def test_the_printed_command_names_a_server_and_the_right_python(monkeypatch):
     monkeypatch.setattr(sys, "executable", "/usr/lib/.venv/bin/python")
     monkeypatch.chdir("/usr/lib")
     here = look_at("/epoch", {"ZK_HOSTS": "a:1,b:2"})

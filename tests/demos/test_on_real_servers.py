@@ -1,4 +1,4 @@
-"""Whole runs on real servers: from nothing, side by side, under random faults, and while servers are lost."""
+"""These tests run whole demos on real servers: concurrently, under random faults, and during outages."""
 
 import re
 import tempfile
@@ -19,30 +19,30 @@ pytestmark = pytest.mark.whole
 
 
 @pytest.mark.timeout(240)
-def test_the_laboratory_starts_a_zookeeper_runs_a_demo_on_it_and_leaves_nothing(tmp_path):
+def test_lab_demo_starts_zookeeper_runs_the_demo_and_cleans_up(tmp_path):
     history = tmp_path / "history.jsonl"
     with tempfile.TemporaryDirectory(prefix="demos-test-") as folder:
         options = ("--operations", "40", "--seed", "3", "--history", history)
-        done = python("-m", "lab", "demo", "easy", *options, env=surroundings() | {"TMPDIR": folder})
-        assert done.returncode == 0, done.stdout + done.stderr
-        assert done.stdout.splitlines()[-1].startswith("VERDICT held: "), done.stdout
-        assert "three ZooKeeper servers" in done.stderr  # where they come from is said aloud
-        assert "seed 3" in done.stdout
+        process = python("-m", "lab", "demo", "easy", *options, env=surroundings() | {"TMPDIR": folder})
+        assert process.returncode == 0, process.stdout + process.stderr
+        assert process.stdout.splitlines()[-1].startswith("VERDICT held: "), process.stdout
+        assert "three ZooKeeper servers" in process.stderr  # it reports where the servers come from
+        assert "seed 3" in process.stdout
         with history.open(encoding="utf-8") as lines:
-            done_to_servers = {fault.op for fault in read_history(lines).faults if "server" in fault.op}
-        assert "mend servers" in done_to_servers, "its servers are the run's to harm"
+            server_faults = {fault.op for fault in read_history(lines).faults if "server" in fault.op}
+        assert "mend servers" in server_faults, "its servers are the run's to harm"
         assert list(Path(folder).iterdir()) == []
         assert processes_of(folder) == []
 
 
-def test_all_three_and_each_twice_hold_side_by_side(ensemble):
+def test_two_concurrent_runs_of_each_demo_all_hold(ensemble):
     before = roots(ensemble.hosts)
     runs = [(demo, "--operations", "40", "--protocol", "full") for demo in DEMOS] * 2
     assert all_held(play_at_once(runs, {"ZK_HOSTS": ensemble.hosts}))
     assert roots(ensemble.hosts) <= before  # what an earlier test has left may be swept
 
 
-def test_a_run_touches_no_live_configuration_and_nobody_elses_root(ensemble, place):
+def test_a_run_changes_nothing_outside_its_own_root(ensemble, place):
     with visit(ensemble.hosts) as client:
         there = set(client.get_children("/"))
     played = play("easy", "--operations", "8", "--faults", "none", zookeeper={"ZK_HOSTS": ensemble.hosts})
@@ -53,15 +53,15 @@ def test_a_run_touches_no_live_configuration_and_nobody_elses_root(ensemble, pla
         assert client.exists(place.chroot) is not None
 
 
-# Of eight clients each pauses 10 to 80 ms after every operation: so the load lasts over four seconds, however
-# quick the machine is, and the first server is harmed within three.
+# Each of the eight clients pauses 10 to 80 ms after every operation. The workload therefore lasts over four
+# seconds on any machine, and the first server fault comes within three.
 OPERATIONS = 800
-# In its first twelve seconds no nemesis rests, so each harms something, however late it begins.
+# With this seed no nemesis rests in the first twelve seconds, so each injects a fault even if it starts late.
 SEED = "76"
 
 
-def test_the_full_protocol_holds_under_random_faults_where_enough_of_the_load_ends_well(ensemble):
-    """Faults to participants and to servers, and two processes of clients."""
+def test_the_full_protocol_holds_under_random_faults(ensemble):
+    """Faults hit participants and servers, and the clients run in two processes."""
     options = ("--protocol", "full", "--operations", str(OPERATIONS), "--clients", "8", "--seed", SEED)
     servers = {"ZK_HOSTS": ensemble.hosts, "LAB_CONTROL": ensemble.control or ""}
     played = play("hard", *options, zookeeper=servers)
@@ -69,7 +69,7 @@ def test_the_full_protocol_holds_under_random_faults_where_enough_of_the_load_en
     ended = re.search(rf"of {OPERATIONS}: (\d+) ok, (\d+) refused, (\d+) unknown", load)
     assert ended, str(played)
     assert sum(map(int, ended.groups())) == OPERATIONS
-    if played.status == IN_DOUBT:  # a machine that was too busy for most of the load, and no other reason
+    if played.status == IN_DOUBT:  # acceptable only if too few operations succeeded on a busy machine
         assert played.verdict.startswith("VERDICT in doubt: only "), str(played)
         assert int(ended[1]) < 0.6 * OPERATIONS
     else:
@@ -95,7 +95,7 @@ def test_a_load_survives_the_sigkill_of_the_leader(demo, ensemble, servers):
 
 @pytest.fixture
 def all_three(single_server):
-    """Begins them at the same time, with the same options."""
+    """Yield a function that starts all three demos at once with the same options."""
     with ExitStack() as closing:
 
         def begin(*options, talkative=False):
@@ -106,32 +106,32 @@ def all_three(single_server):
 
 
 def test_runs_hold_if_all_of_zookeeper_is_away_for_five_seconds(single_server, all_three):
-    """Who comes to the end of its third act first waits there for the others."""
+    """A demo that finishes its third act early waits at the prompt for the others."""
     options = ("--step", "--protocol", "full", "--faults", "none", "--operations", "40")
     playing = all_three(*options, talkative=True)
     for act, times in (("Act 1", 1), ("Act 2", 2)):  # the second asks for a prediction first
-        for one in playing:
-            one.wait_for(act)
+        for run in playing:
+            run.wait_for(act)
             for _ in range(times):
-                one.enter()
-    for one in playing:
-        one.wait_for("Act 3")
+                run.enter()
+    for run in playing:
+        run.wait_for("Act 3")
     single_server.servers.stop(1)
-    for one in playing:
-        one.leave_alone()
+    for run in playing:
+        run.leave_alone()
     time.sleep(5)
     single_server.servers.restart(1)
     assert all_held([run.finish() for run in playing])
 
 
 def test_runs_are_in_doubt_if_zookeeper_does_not_come_back(single_server, all_three):
-    """At the same time, for each takes the thirty seconds of patience."""
+    """The demos run concurrently, because each waits thirty seconds before it gives up."""
     playing = all_three("--operations", "100000")
-    for one in playing:
-        one.wait_for("Act 3")
+    for run in playing:
+        run.wait_for("Act 3")
     single_server.servers.stop(1)
-    for one in playing:
-        played = one.finish()
+    for run in playing:
+        played = run.finish()
         assert played.verdict.startswith("VERDICT in doubt: ZooKeeper was lost "), str(played)
         assert "30 s" in played.verdict
         assert played.status == IN_DOUBT

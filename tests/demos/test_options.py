@@ -1,4 +1,4 @@
-"""What a user may ask of a demo: one protocol, one JSON object, a history, a page, a pause after each act."""
+"""These tests cover the demos' options: protocol, quorum sizes, JSON, history, timeline and --step."""
 
 import json
 import re
@@ -18,29 +18,27 @@ KEYS = {
 
 
 @pytest.mark.parametrize("demo", DEMOS)
-def test_the_notes_alone_are_violated_and_the_guilty_operations_are_in_the_json_and_on_the_page(
-    demo, simulate, tmp_path
-):
+def test_the_naive_versions_witness_is_in_the_json_and_the_timeline(demo, simulate, tmp_path):
     file = tmp_path / "timeline.html"
     file.write_text("of an earlier run")
     played = simulate(demo, "--protocol", "notes", "--json", "--timeline", str(file))
-    told = only_object(played.stdout)
+    report = only_object(played.stdout)
     assert played.status == 1, str(played)
-    assert (told["demo"], told["protocol"]) == (demo, "notes")
-    assert (told["verdict"], told["notes_verdict"]) == ("violated", None)
-    assert len(told["participants"]) == (2 if demo == "medium" else 5)
-    assert told["witness"]
-    for operation in told["witness"]:
+    assert (report["demo"], report["protocol"]) == (demo, "notes")
+    assert (report["verdict"], report["notes_verdict"]) == ("violated", None)
+    assert len(report["participants"]) == (2 if demo == "medium" else 5)
+    assert report["witness"]
+    for operation in report["witness"]:
         assert operation["op"] in ("read", "write")
         assert "/" not in operation["key"], "the name that the screen has, too"
         assert operation["process"]
     (notes,) = chapters_of(file)
     assert notes["verdict"]["outcome"] == "violated"
-    assert len(notes["witness"]) == len(told["witness"])
+    assert len(notes["witness"]) == len(report["witness"])
 
 
 @pytest.mark.parametrize("demo", DEMOS)
-def test_the_full_protocol_alone_holds_and_says_nothing_of_the_notes(demo, simulate, tmp_path):
+def test_protocol_full_holds_and_omits_the_naive_version(demo, simulate, tmp_path):
     file = tmp_path / "history.jsonl"
     load = ("--operations", "20", "--clients", "5", "--faults", "none")
     played = simulate(demo, "--protocol", "full", *load, "--history", str(file))
@@ -55,21 +53,23 @@ def test_the_full_protocol_alone_holds_and_says_nothing_of_the_notes(demo, simul
     if demo == "hard":
         load_of_it = [operation for operation in history.operations if "/under_load" in operation.key]
         assert len(load_of_it) == 20
-        assert {operation.process for operation in load_of_it} == {f"client-{one}" for one in range(1, 6)}
+        assert {operation.process for operation in load_of_it} == {
+            f"client-{number}" for number in range(1, 6)
+        }
         assert f"({len(history.operations)} operations" in played.verdict
 
 
-def test_json_is_one_object_with_the_promised_keys_and_nothing_else(simulate):
+def test_json_is_one_object_with_exactly_the_documented_keys(simulate):
     played = simulate("easy", "--json", *SMALL_LOAD, "--faults", "none")
-    told = only_object(played.stdout)
-    assert set(told) == KEYS
+    report = only_object(played.stdout)
+    assert set(report) == KEYS
     assert (played.status, played.stderr) == (0, ""), str(played)
-    assert (told["demo"], told["protocol"], told["seed"]) == ("easy", "both", 5)
-    assert (told["verdict"], told["notes_verdict"]) == ("held", "violated")
-    assert told["operations"] > 12
-    assert isinstance(told["faults"], int)
-    assert told["participants"] == [f"replica-{number}" for number in range(1, 6)]
-    assert told["guarantee"]
+    assert (report["demo"], report["protocol"], report["seed"]) == ("easy", "both", 5)
+    assert (report["verdict"], report["notes_verdict"]) == ("held", "violated")
+    assert report["operations"] > 12
+    assert isinstance(report["faults"], int)
+    assert report["participants"] == [f"replica-{number}" for number in range(1, 6)]
+    assert report["guarantee"]
 
 
 def test_history_on_standard_output_moves_the_story_to_standard_error(simulate):
@@ -78,11 +78,12 @@ def test_history_on_standard_output_moves_the_story_to_standard_error(simulate):
     assert read_history(played.stdout.splitlines()).operations
     assert acts_in(played.stderr)
     ending = [line for line in played.stderr.splitlines() if line.startswith(("NOTES ", "VERDICT "))]
-    assert [line.partition(": ")[0] for line in ending] == ["VERDICT violated"]  # it is the notes' already
+    # no NOTES line: this verdict is on the naive version
+    assert [line.partition(": ")[0] for line in ending] == ["VERDICT violated"]
     assert "full protocol" not in played.stderr
 
 
-def test_weak_quorums_are_convicted(simulate):
+def test_weak_quorums_cause_a_violation(simulate):
     played = simulate("hard", "--weak", "--r", "2", "--w", "2", "--protocol", "full", *SMALL_LOAD)
     assert played.verdict.startswith("VERDICT violated: "), str(played)
     assert played.status == 1
@@ -93,14 +94,14 @@ def test_weak_quorums_are_convicted(simulate):
 @pytest.mark.parametrize(
     "quorum", ["--n 3 --w 2 --r 2", "--weak", pytest.param("--weak --w 4", marks=pytest.mark.whole)]
 )
-def test_other_quorums_that_meet_hold(quorum, simulate):
+def test_other_intersecting_quorums_hold(quorum, simulate):
     played = simulate("hard", *quorum.split(), *SMALL_LOAD, "--protocol", "full", "--faults", "none")
     assert played.held()
     assert not any(title.startswith("--weak") for title in played.titles)
     assert ("acts that count on N=5, W=3, R=3 are left out" in played.stdout) == (len(played.acts) == 2)
 
 
-def test_the_page_shows_both_protocols_the_notes_first(simulate, tmp_path):
+def test_the_timeline_shows_the_naive_version_then_the_full_protocol(simulate, tmp_path):
     file = tmp_path / "timeline.html"
     played = simulate("hard", "--timeline", str(file), *SMALL_LOAD)
     assert (played.status, played.stderr, played.left) == (0, "", []), str(played)
@@ -115,8 +116,8 @@ def test_the_page_shows_both_protocols_the_notes_first(simulate, tmp_path):
     assert all(key["ordered"] for key in full["keys"])
 
 
-def test_on_real_servers_each_step_waits_for_enter_and_says_how_to_look(ensemble):
-    """The one run of a demo in the fast tests that a user would see just so."""
+def test_step_waits_for_enter_and_prints_a_working_look_command(ensemble):
+    """This is the only fast test that runs a demo exactly as a user sees it."""
     before = roots(ensemble.hosts)
     servers = {"ZK_HOSTS": ensemble.hosts}
     with Playing("easy", "--step", *SMALL_LOAD, zookeeper=servers, talkative=True) as playing:
@@ -140,14 +141,15 @@ def test_on_real_servers_each_step_waits_for_enter_and_says_how_to_look(ensemble
 
 
 def only_object(text):
+    """Assert that the text is one line with a JSON object, and return the object."""
     assert text.count("\n") == 1, text
-    told = json.loads(text)
-    assert isinstance(told, dict)
-    return told
+    report = json.loads(text)
+    assert isinstance(report, dict)
+    return report
 
 
 def chapters_of(page):
-    """What a run's page has to draw, a chapter for each protocol."""
+    """Return the chapters embedded in a timeline page, one for each protocol."""
     found = re.search(r'id="history">(.*?)</script>', page.read_text(encoding="utf-8"), re.DOTALL)
     assert found
     return json.loads(found[1])["chapters"]

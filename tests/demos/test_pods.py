@@ -1,6 +1,6 @@
-"""The demos with live workers as participants: `--participants pods`, and `auto`.
+"""These tests run the demos with live workers as participants (`--participants pods` and `auto`).
 
-The three run once, at the same time, on the same five workers; many tests look at that.
+Many tests share one concurrent run of the three demos on the same five workers.
 """
 
 import signal
@@ -26,7 +26,7 @@ PODS = ("--participants", "pods")
 
 @dataclass(frozen=True)
 class AtOnce:
-    """All three demos, on the same workers at the same time."""
+    """The results of running all three demos concurrently on the same workers."""
 
     played: dict[str, Played]
     histories: dict[str, History]
@@ -51,9 +51,7 @@ def at_once(five_workers, tmp_path_factory):
 
 
 @pytest.mark.parametrize("demo", DEMOS)
-def test_with_pods_the_notes_are_violated_the_full_protocol_holds_and_every_act_fits_on_a_screen(
-    demo, at_once
-):
+def test_with_pods_the_verdicts_are_as_usual_and_acts_fit_on_a_screen(demo, at_once):
     played = at_once.played[demo]
     assert played.held()
     assert played.lines[-2].startswith("NOTES violated: "), str(played)
@@ -81,13 +79,13 @@ def test_the_workers_are_named_on_the_screen_and_in_the_history(demo, at_once):
     assert not ops & {"gone", "back"}
 
 
-def test_what_a_copy_in_a_pod_applied_is_told_with_the_moment_when_it_did(at_once):
-    """What was published in the load was seen, in order, before the run asked at its end."""
+def test_the_history_records_each_update_when_a_pod_applies_it(at_once):
+    """The workload's updates were observed in order as they arrived, before the run's final read."""
     reads = [op for op in at_once.histories["easy"].operations if op.op == "read"]
     names = [f"worker-{number}" for number in range(1, 6)]
     seen = [[op.version for op in reads if op.process == name and op.version] for name in names]
     assert all(versions == sorted(versions) for versions in seen)
-    assert max(len(set(versions)) for versions in seen) > 20  # one may be cut off all the while
+    assert max(len(set(versions)) for versions in seen) > 20  # a replica may be cut off throughout
 
 
 def test_three_runs_at_once_disturb_no_worker_and_leave_nothing(at_once, five_workers):
@@ -129,10 +127,10 @@ def test_guests_of_a_demo_that_was_killed_end_by_themselves(pods):
         ("medium", "Act 3", "worker-1", IN_DOUBT, "in doubt: worker-1 did not come back"),
     ],
 )
-def test_who_is_killed_is_named_and_the_verdict_is_decided_where_the_others_are_enough(
+def test_a_killed_worker_is_named_and_the_verdict_depends_on_the_rest(
     pods, demo, moment, pod, status, verdict
 ):
-    """A real SIGKILL of a worker."""
+    """The worker's process gets a real SIGKILL."""
     with Playing(demo, *PODS, "--protocol", "full", zookeeper=pods.zookeeper) as playing:
         playing.wait_for(moment, SLOW_S)
         kill(pods, pod)
@@ -145,7 +143,7 @@ def test_who_is_killed_is_named_and_the_verdict_is_decided_where_the_others_are_
     assert demo != "hard" or f"(without {pod} this act can't be played" in played.stdout
 
 
-def test_a_pod_that_dies_and_returns_plays_on_from_its_disk(pods):
+def test_a_restarted_pod_resumes_from_its_disk(pods):
     """As under a StatefulSet: the same name, the same disk, another process."""
     with Playing(
         "medium", *PODS, "--protocol", "full", "--operations", "150", zookeeper=pods.zookeeper
@@ -161,26 +159,26 @@ def test_a_pod_that_dies_and_returns_plays_on_from_its_disk(pods):
     assert played.status == 0
 
 
-def test_fewer_workers_than_the_demo_needs_are_counted_in_one_line(pods):
+def test_too_few_workers_are_reported_in_one_line(pods):
     quorum = ("--n", "7", "--w", "4", "--r", "4")
     played = play("hard", *PODS, *quorum, zookeeper=pods.zookeeper)
     assert played.status == USAGE, str(played)
     assert played.stdout == ""
-    said = ("7 live workers are needed", "there are 5", "make lab", "--participants local")
-    assert_one_line(played.stderr, SCRIPTS["hard"], *said)
+    expected = ("7 live workers are needed", "there are 5", "make lab", "--participants local")
+    assert_one_line(played.stderr, SCRIPTS["hard"], *expected)
     auto = play("hard", *quorum, "--operations", "12", "--faults", "none", zookeeper=in_a_pod(pods.zookeeper))
     assert auto.status == 0, str(auto)
     assert "worker-1" not in auto.stdout
 
 
-def test_where_no_worker_ever_was_it_says_so(single_server):
+def test_pods_are_refused_if_no_worker_ever_registered(single_server):
     played = play("easy", *PODS, zookeeper=single_server.zookeeper)
     assert played.status == USAGE, str(played)
     assert_one_line(played.stderr, SCRIPTS["easy"], "there are none", "--participants local")
     assert roots(single_server.hosts) == set()
 
 
-def test_inside_a_pod_the_workers_take_part_without_being_asked_for(pods):
+def test_inside_a_pod_the_workers_take_part_by_default(pods):
     options = ("--json", "--operations", "8", "--faults", "none")
     inside = play("easy", *options, zookeeper=in_a_pod(pods.zookeeper))
     assert only_object(inside.stdout)["participants"] == pods.names

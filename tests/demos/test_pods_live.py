@@ -1,4 +1,4 @@
-"""`demo_easy_eventual.py --live KEY=VALUE` publishes to the live workers, and to nobody else."""
+"""These tests check that `demo_easy_eventual.py --live KEY=VALUE` publishes to the live workers only."""
 
 import signal
 
@@ -17,13 +17,13 @@ USAGE, IN_DOUBT = 2, 4
 
 
 def live(hosts):
-    """The live configuration, and its version."""
+    """Return the live configuration and its version, or None if there is none."""
     with visit(hosts) as client:
         found = zk.get(client, paths.CONFIG, zk.Deadline(20))
         return (found[0], found[1].version) if found else None
 
 
-def test_it_is_published_and_each_live_worker_says_that_it_has_it(pods):
+def test_every_live_worker_confirms_the_published_value(pods):
     played = play("easy", "--live", "chunk_size=2048", "--no-color", zookeeper=pods.zookeeper)
     assert played.verdict.startswith("VERDICT held: all 5 live workers have applied chunk_size=2048"), str(
         played
@@ -37,15 +37,15 @@ def test_it_is_published_and_each_live_worker_says_that_it_has_it(pods):
     assert b'"chunk_size":2048' in found[0]
 
 
-def test_json_is_one_object_with_the_lag_of_each(pods):
+def test_json_is_one_object_with_each_workers_lag(pods):
     played = play("easy", "--json", "--live", "chunk_size=1024", zookeeper=pods.zookeeper)
-    told = only_object(played.stdout)
+    report = only_object(played.stdout)
     assert played.status == 0, str(played)
-    assert set(told) == {*KEYS, "lags_ms"}
-    assert told["verdict"] == "held"
-    assert told["participants"] == pods.names
-    assert set(told["lags_ms"]) == set(pods.names)
-    assert all(0 < lag_ms < 10_000 for lag_ms in told["lags_ms"].values())
+    assert set(report) == {*KEYS, "lags_ms"}
+    assert report["verdict"] == "held"
+    assert report["participants"] == pods.names
+    assert set(report["lags_ms"]) == set(pods.names)
+    assert all(0 < lag_ms < 10_000 for lag_ms in report["lags_ms"].values())
 
 
 @pytest.mark.parametrize("setting", ["chunk_size=0", "chunk_size=many", "chunk_size=1.5", "chunk_size="])
@@ -66,12 +66,12 @@ def test_without_a_live_worker_nothing_is_written(single_server):
     assert live(single_server.hosts) == before
 
 
-def test_a_worker_that_stands_still_is_named_and_leaves_it_in_doubt(pods):
+def test_a_paused_worker_is_named_and_the_verdict_is_in_doubt(pods):
     worker = pods.workers.named("worker-5")
     with Forwarder(0) as door:
         servers = {"ZK_HOSTS": f"127.0.0.1:{door.port}"}
         with Playing("easy", "--live", "chunk_size=4096", zookeeper=servers) as playing:
-            # It finds no server before: the session of who stands still is over within seconds.
+            # Block ZooKeeper until the demo has started: a paused worker's session expires within seconds.
             until(lambda: catches_ctrl_c(playing.process.pid), lambda: "it has not started")
             worker.send(signal.SIGSTOP)
             try:

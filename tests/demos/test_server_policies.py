@@ -50,8 +50,8 @@ def test_a_rejection_names_its_cause(answer, cause):
 def test_a_full_quota_in_a_background_thread_ends_a_demo_with_one_line_and_status_3(tmp_path):
     script = tmp_path / "full.py"
     script.write_text(QUOTA_DEMO, encoding="utf-8")
-    done = python(script, "--simulated", env=surroundings() | {"PYTHONPATH": str(ROOT)})
-    assert (done.returncode, ["quota" in line for line in done.stderr.splitlines()]) == (3, [True])
+    process = python(script, "--simulated", env=surroundings() | {"PYTHONPATH": str(ROOT)})
+    assert (process.returncode, ["quota" in line for line in process.stderr.splitlines()]) == (3, [True])
 
 
 def test_an_ipv6_address_keeps_its_brackets():

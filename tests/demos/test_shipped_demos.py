@@ -17,6 +17,6 @@ DEMOS = [
 @pytest.mark.parametrize("script", DEMOS)
 def test_the_demo_reaches_a_verdict_with_its_default_options(script):
     environ = surroundings() | {"PYTHONPATH": str(ROOT)}
-    done = python(script, "--simulated", "--seed", "1", stdin=DEVNULL, env=environ)
-    assert (done.returncode, "VERDICT held: " in done.stdout) == (0, True), str(done)
-    assert "Traceback" not in done.stderr
+    process = python(script, "--simulated", "--seed", "1", stdin=DEVNULL, env=environ)
+    assert (process.returncode, "VERDICT held: " in process.stdout) == (0, True), str(process)
+    assert "Traceback" not in process.stderr

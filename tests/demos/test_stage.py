@@ -1,4 +1,4 @@
-"""How the acts wait for each other; each of these has gone wrong on a busy machine."""
+"""These tests check how the acts of a demo wait. Each covers a failure seen on a busy machine."""
 
 import io
 import os
@@ -24,37 +24,37 @@ from app.errors import InDoubt, NoBackup, Unreachable
 
 @pytest.fixture
 def stage(tmp_path):
-    """Without participants, and without a ZooKeeper: only its ways of waiting are used."""
+    """Return a stage without participants or ZooKeeper. The tests use only its waiting methods."""
     options = parse([], program="demo", claim="")
     with (tmp_path / "story").open("w") as out:
         story = Story(out, silent=True, color=False, step=False)
-    client = SimpleNamespace(_session_timeout=4000)  # where two seconds were asked for
+    client = SimpleNamespace(_session_timeout=4000)  # the server's value; the client asked for 2 s
     return Stage(options, story, Recorder(), Run(MagicMock(), "test"), client, "127.0.0.1:1", tmp_path)
 
 
-def test_sessions_last_as_long_as_the_servers_say(stage):
+def test_the_negotiated_session_timeout_is_shown(stage):
     stage.story = MagicMock()
     stage.introduce()
     assert "sessions of 4 s" in stage.story.say.call_args.args[0]
 
 
-def test_a_condition_that_was_met_once_counts_even_if_it_is_over_at_the_next_look(stage):
+def test_until_accepts_a_condition_that_was_true_only_once(stage):
     looks = iter([False, True, False])
     assert stage.until(lambda: next(looks), 5.0)
 
 
-def test_a_look_and_a_connection_without_a_reply_are_tried_again(stage):
+def test_polls_and_connections_are_retried_after_no_reply(stage):
     look = MagicMock(side_effect=[ConnectionLoss(), True])
     assert stage.until(look, 5.0)
     assert connected(MagicMock(side_effect=[Unreachable("busy"), "a session"])) == "a session"
 
 
-def test_waiting_in_vain_ends_in_doubt_and_says_for_what(stage):
+def test_a_timeout_raises_in_doubt_and_names_the_condition(stage):
     with pytest.raises(InDoubt, match="waiting until the moon is up"):
         stage.require(lambda: False, "the moon is up", 0.1)
 
 
-def test_whom_an_act_has_brought_leaves_with_it(stage, monkeypatch):
+def test_participants_added_by_an_act_are_closed_after_it(stage, monkeypatch):
     monkeypatch.setattr(stage, "enough", lambda: True)
     stays, leaves = MagicMock(), MagicMock()
     stage.participants.append(stays)
@@ -64,12 +64,12 @@ def test_whom_an_act_has_brought_leaves_with_it(stage, monkeypatch):
     stays.close.assert_not_called()
 
 
-def test_an_act_without_a_primary_is_spoilt_and_no_assertion_fails(stage):
+def test_a_missing_primary_raises_no_backup(stage):
     with pytest.raises(NoBackup, match="no primary leads"):
         Pair(stage).leading()
 
 
-def test_together_returns_the_results_in_the_order_of_the_actions(stage):
+def test_run_all_returns_results_in_the_order_of_the_actions(stage):
     def late():
         eventlet.sleep(0.05)
         return "late"
@@ -77,7 +77,7 @@ def test_together_returns_the_results_in_the_order_of_the_actions(stage):
     assert stage.run_all(late, lambda: "early") == ["late", "early"]
 
 
-def test_together_raises_only_when_all_have_ended_and_prints_nothing(stage, capfd):
+def test_run_all_raises_only_after_all_have_ended_and_prints_nothing(stage, capfd):
     ended = []
 
     def fail(name, after_s):
@@ -100,13 +100,13 @@ def test_a_narrow_terminal_has_narrow_lines(monkeypatch):
     assert max(len(call.args[0]) for call in out.write.call_args_list) in range(50, 60)
 
 
-def test_a_client_that_begins_when_it_is_enough_already_does_one_operation():
-    done = []
-    crowd(3, 100, done.append, random.Random(1), (0.0, 0.0), enough=lambda: True)
-    assert sorted(done) == [1, 2, 3]
+def test_a_client_that_starts_late_still_does_one_operation():
+    callers = []
+    crowd(3, 100, callers.append, random.Random(1), (0.0, 0.0), enough=lambda: True)
+    assert sorted(callers) == [1, 2, 3]
 
 
-def test_a_server_is_harmed_only_when_all_serve_again(stage, monkeypatch):
+def test_servers_are_restored_between_faults(stage, monkeypatch):
     monkeypatch.setattr(nemesis, "_SERVER_REST_S", (0.001, 0.002))
     monkeypatch.setattr(nemesis, "_SERVER_HURT_S", (0.001, 0.002))
     stage.servers = MagicMock(status=lambda: [1, 2, 3])

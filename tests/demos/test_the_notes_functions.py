@@ -1,4 +1,4 @@
-"""The notes' functions, called from outside as a student would in a shell of their own."""
+"""These tests call the course notes' functions from outside the demos, as a student would in a shell."""
 
 import ast
 import inspect
@@ -26,7 +26,7 @@ from tests.commands import python
 from tests.conftest import eventually
 from tests.demos.playing import SCRIPTS
 
-SOON_S = 20.0  # before any safety net would come
+SOON_S = 20.0  # shorter than any periodic recheck
 
 # --- how they look --------------------------------------------------------------------------------------
 
@@ -42,12 +42,14 @@ SOON_S = 20.0  # before any safety net would come
         (hard.quorum_read, ["object_id"]),
     ],
 )
-def test_they_take_the_notes_parameters_in_order_and_need_nothing_else(function, parameters):
+def test_the_signatures_match_the_course_notes(function, parameters):
     signature = inspect.signature(function).parameters.values()
-    positional = [one.name for one in signature if one.kind is inspect.Parameter.POSITIONAL_OR_KEYWORD]
+    positional = [
+        parameter.name for parameter in signature if parameter.kind is inspect.Parameter.POSITIONAL_OR_KEYWORD
+    ]
     assert positional == parameters
-    others = [one for one in signature if one.name not in parameters]
-    assert all(one.kind is one.KEYWORD_ONLY and one.default is None for one in others)
+    others = [parameter for parameter in signature if parameter.name not in parameters]
+    assert all(parameter.kind is parameter.KEYWORD_ONLY and parameter.default is None for parameter in others)
 
 
 @pytest.mark.parametrize(
@@ -58,8 +60,12 @@ def test_they_take_the_notes_parameters_in_order_and_need_nothing_else(function,
         (hard, ["N", "W", "R", "quorum_write", "quorum_read"]),
     ],
 )
-def test_each_of_them_is_used_by_the_demo(demo, names):
-    functions = [one for one in ast.parse(inspect.getsource(demo)).body if isinstance(one, ast.FunctionDef)]
+def test_each_name_from_the_course_notes_is_used_by_its_demo(demo, names):
+    functions = [
+        statement
+        for statement in ast.parse(inspect.getsource(demo)).body
+        if isinstance(statement, ast.FunctionDef)
+    ]
     used = {
         node.id
         for function in functions
@@ -77,13 +83,13 @@ def test_the_global_configuration_is_a_dictionary_with_the_notes_name():
     assert isinstance(easy.global_app_config, dict)
 
 
-def test_importing_the_demos_says_nothing_and_asks_nobody():
+def test_importing_the_demos_prints_nothing_and_opens_no_connection():
     with closing(socket.create_server(("127.0.0.1", 0))) as listener:
         listener.settimeout(0.3)
         environment = {"ZK_HOSTS": f"127.0.0.1:{listener.getsockname()[1]}", "PATH": "/usr/bin:/bin"}
         script = f"import {', '.join(name.removesuffix('.py') for name in SCRIPTS.values())}"
-        done = python("-c", script, env=environment)
-        assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+        process = python("-c", script, env=environment)
+        assert (process.returncode, process.stdout, process.stderr) == (0, "", "")
         with pytest.raises(TimeoutError):
             listener.accept()
 
@@ -98,7 +104,7 @@ def initial(monkeypatch):
 
 @pytest.fixture
 def config(place):
-    """A client on a store whose configuration is the initial one."""
+    """Return a client of a chroot that holds the initial configuration."""
     client = place.client()
     zk.wait(client.create_async(paths.CONFIG, b'{"chunk_size": 1024}', makepath=True), zk.Deadline(20))
     return client
@@ -109,7 +115,7 @@ def test_the_watch_stores_the_configuration_that_it_receives():
     assert easy.global_app_config == {"chunk_size": 512, "reducers": 3}
 
 
-def test_the_watch_keeps_the_last_good_value_when_it_is_told_nonsense():
+def test_the_watch_keeps_the_last_good_value_on_invalid_data():
     for text in (b'{"chunk_size": 512}', easy.SMUGGLED, b'{"chunk_size": -1}', b"", None):
         easy.watch_global_config(text, None, None)
         assert easy.global_app_config == {"chunk_size": 512}
@@ -127,35 +133,37 @@ def test_a_pushed_update_reaches_a_replica(config, place):
 
 @pytest.fixture
 def pair(place, tmp_path):
-    """A primary and its backup, made by an election."""
+    """Return an elected primary and its backup."""
     first, second = (
         place.started(Member(place.client(), name, Disk(tmp_path / name), ack_timeout_s=8.0))
         for name in ("node-1", "node-2")
     )
     eventually(
         lambda: any(
-            one.primary is not None and one.primary.epoch.backup is not None and other.backup is not None
-            for one, other in ((first, second), (second, first))
+            member.primary is not None
+            and member.primary.epoch.backup is not None
+            and other.backup is not None
+            for member, other in ((first, second), (second, first))
         ),
         what="a primary leads and the other backs it up",
     )
     return (first, second) if first.primary is not None else (second, first)
 
 
-def test_the_synchronous_write_returns_the_notes_dictionary_when_two_disks_have_it(pair, tmp_path):
+def test_a_synchronous_write_returns_success_when_two_disks_have_it(pair, tmp_path):
     primary, ids = pair[0].primary, set()
     for payload in ("Grüße", b"\xff\x00 no text", "", "Grüße"):
         answer = medium.master_synchronous_write(payload, client=primary)
         assert answer == {"status": "success", "job_id": answer["job_id"]}
         ids.add(answer["job_id"])
         stored = payload.encode() if isinstance(payload, str) else payload
-        for one in pair:
-            assert Disk(tmp_path / one.name).load(answer["job_id"], sha256(stored)) == stored
+        for member in pair:
+            assert Disk(tmp_path / member.name).load(answer["job_id"], sha256(stored)) == stored
         assert primary.read(answer["job_id"]) == stored
-    assert len(ids) == 4  # without an id each request is another one
+    assert len(ids) == 4  # without a request id, every call is a new request
 
 
-def test_the_same_request_again_is_answered_alike_and_stored_once(pair):
+def test_a_repeated_request_gets_the_same_answer_and_is_stored_once(pair):
     primary = pair[0].primary
     first = medium.master_synchronous_write("a text", client=primary, request_id="mine")
     assert medium.master_synchronous_write("a text", client=primary, request_id="mine") == first
@@ -182,7 +190,7 @@ def test_the_listener_copies_what_is_new_and_then_acknowledges_it(place, tmp_pat
 
 @pytest.fixture
 def hosts(place, monkeypatch):
-    """A client, after five hosts have begun to serve their replicas; a busy machine may take its time."""
+    """Return a client once five hosts serve their replicas. The timeout allows for a busy machine."""
     monkeypatch.setattr(by_hand, "Register", partial(Register, timeout_s=SOON_S))
     for index in range(1, hard.N + 1):
         place.started(ReplicaHost(place.client(), index, f"host-{index}"))
@@ -195,7 +203,7 @@ def hosts(place, monkeypatch):
     return client
 
 
-def test_a_quorum_read_returns_what_was_written_last_to_its_own_object(hosts, place):
+def test_a_quorum_read_returns_the_last_write_to_its_object(hosts, place):
     with pytest.raises(TooFewReplicas, match="never created"):
         hard.quorum_read("histogram_matrix", client=hosts)
     assert zk.wait(hosts.exists_async(paths.object_root("histogram_matrix")), zk.Deadline(20)) is None
@@ -206,7 +214,7 @@ def test_a_quorum_read_returns_what_was_written_last_to_its_own_object(hosts, pl
         assert hard.quorum_read("histogram_matrix", client=hosts) == value
 
 
-def test_without_hosts_a_quorum_is_refused_and_never_false(place):
+def test_quorum_calls_without_hosts_raise_instead_of_returning_false(place):
     client = place.client()
     with pytest.raises(TooFewReplicas):
         hard.quorum_write(b"a matrix", "histogram_matrix", client=client)

@@ -1,4 +1,4 @@
-"""`demo_hard_quorum.py --watch`: a load on the live workers' own replicas, while workers are killed."""
+"""These tests cover `demo_hard_quorum.py --watch`, a workload on the live workers' own replicas."""
 
 import signal
 
@@ -16,7 +16,7 @@ USAGE = 2
 WATCH = ("hard", "--watch")
 
 
-def test_who_dies_is_named_and_so_is_who_takes_the_replica_over(pods):
+def test_watch_names_dead_workers_and_the_new_replica_hosts(pods):
     killed, stopped = pods.workers.all[0], pods.workers.all[3]
     until(lambda: pods.hosting() == set(pods.names), pods.hosting)
     with Playing(*WATCH, zookeeper=pods.zookeeper) as playing:
@@ -38,25 +38,25 @@ def test_who_dies_is_named_and_so_is_who_takes_the_replica_over(pods):
     assert (played.stderr, played.left) == ("", [])
 
 
-def test_after_the_given_time_all_is_checked_and_nothing_is_left(pods, tmp_path):
+def test_a_timed_watch_checks_its_history_and_leaves_nothing(pods, tmp_path):
     before, file, page = roots(pods.hosts), tmp_path / "history.jsonl", tmp_path / "timeline.html"
 
     options = ("--json", "--history", str(file), "--timeline", str(page))
     played = play(*WATCH, "5", *options, zookeeper=pods.zookeeper)
 
-    told = only_object(played.stdout)
-    assert (told["verdict"], told["protocol"]) == ("held", "full"), str(played)
-    assert sorted(told["participants"]) == sorted(pods.names)
+    report = only_object(played.stdout)
+    assert (report["verdict"], report["protocol"]) == ("held", "full"), str(played)
+    assert sorted(report["participants"]) == sorted(pods.names)
     with file.open(encoding="utf-8") as lines:
         history = read_history(lines)
-    assert len(history.operations) == told["operations"] > 0
+    assert len(history.operations) == report["operations"] > 0
     assert check_registers(history).outcome == "held"
     (drawn,) = chapters_of(page)
     assert (drawn["verdict"]["outcome"], len(drawn["operations"])) == ("held", len(history.operations))
     assert (played.stderr, played.left, roots(pods.hosts) - before) == ("", [], set())
 
 
-def test_without_live_workers_there_is_nothing_to_watch(single_server):
+def test_watch_is_refused_without_live_workers(single_server):
     played = play(*WATCH, zookeeper=single_server.zookeeper)
     assert played.status == USAGE, str(played)
     assert_one_line(played.stderr, "of 5 replicas 0 have a live host", "make lab")

@@ -1,4 +1,4 @@
-"""A sentence on screen is true of the moment that it speaks of: compared with the history of the same run."""
+"""These tests check that what a demo prints is true, mostly by comparing it with the run's history."""
 
 import ast
 import re
@@ -30,21 +30,21 @@ def easy(default_run):
     return default_run("easy")
 
 
-def test_what_the_blind_publishers_read_is_what_was_there_before_they_wrote(easy):
+def test_blind_publishers_print_the_value_from_before_their_writes(easy):
     ada, bob = re.findall(r"(?:ada|bob) reads (\{.*?\})", easy.said_in(2))
     before = written(easy, "setup", "notes/chunk_size")
     assert ast.literal_eval(ada) == ast.literal_eval(bob) == {"chunk_size": before.value}
 
 
 @pytest.mark.parametrize(("act", "protocol"), [(2, "notes"), (3, "full")])
-def test_what_two_publishers_publish_and_every_replica_ends_with_is_what_was_recorded(act, protocol, easy):
-    said = easy.said_in(act)
-    size, reducers = (int(number) for number in re.findall(r"publishes \w+=(\d+)", said))
+def test_printed_updates_and_final_values_match_the_history(act, protocol, easy):
+    output = easy.said_in(act)
+    size, reducers = (int(number) for number in re.findall(r"publishes \w+=(\d+)", output))
     ada = written(easy, "ada", f"{protocol}/chunk_size")
     bob = written(easy, "bob", f"{protocol}/reducers")
     assert (size, reducers) == (ada.value, bob.value)
     assert ada.outcome == bob.outcome == "ok"
-    ended = re.search(r"every replica ends with (\{.*?\})", said)
+    ended = re.search(r"every replica ends with (\{.*?\})", output)
     assert ended
     ends = ends_of(easy, protocol, after=max(ada.ended_ns, bob.ended_ns))
     assert len(ends) == 5
@@ -54,13 +54,13 @@ def test_what_two_publishers_publish_and_every_replica_ends_with_is_what_was_rec
 
 
 def written(run, process, key):
-    """The first write of this process to this key."""
+    """Return the first write of this process to this key."""
     found = writes(run.history.operations)
     return next(write for write in found if (write.process, write.key) == (process, key))
 
 
 def ends_of(run, protocol, after):
-    """What each replica held last, of what was read after that moment and before the next write."""
+    """Return the last values that each replica read between the time ``after`` and the next write."""
     operations = run.history.operations
     later = [write.invoked_ns for write in writes(operations) if write.invoked_ns > after]
     until = min(later, default=float("inf"))
@@ -73,7 +73,7 @@ def ends_of(run, protocol, after):
 
 @pytest.fixture
 def copies(monkeypatch):
-    """On a stage that passes every write on."""
+    """Return a ``Copies`` whose mock stage simply executes every write."""
     stage = MagicMock()
     stage.write = lambda process, key, value, action: action()
     return Copies(stage)
@@ -91,10 +91,10 @@ def test_the_sets_of_a_publication_are_counted(copies, monkeypatch):
     assert copies.publish("ada", client, "chunk_size", 3001) == client.set_async.call_count == 3
 
 
-def test_what_all_copies_hold_is_said_only_if_all_hold_it(copies, monkeypatch):
+def test_common_raises_if_the_replicas_differ(copies, monkeypatch):
     stage = copies.stage
     stage.present = held = [Copy(7, {"chunk_size": 1}), Copy(7, {"chunk_size": 1})]
-    monkeypatch.setattr(copies, "of", lambda one: SimpleNamespace(copy=one))
+    monkeypatch.setattr(copies, "of", lambda replica: SimpleNamespace(copy=replica))
     assert copies.common() == held[0]
     held[1] = Copy(7, {"chunk_size": 2})
     with pytest.raises(InDoubt, match="different values"):
@@ -110,29 +110,29 @@ def hard(default_run):
 
 
 @pytest.mark.parametrize(("act", "protocol", "colour"), [(2, "notes", "green"), (3, "full", "blue")])
-def test_a_read_of_1_2_3_returned_what_the_act_says(act, protocol, colour, hard):
-    said = re.search(r"returns (\w+-\d+)", hard.said_in(act))
+def test_the_printed_read_result_matches_the_history(act, protocol, colour, hard):
+    match = re.search(r"returns (\w+-\d+)", hard.said_in(act))
     reads = [read for read in answered_reads(hard.history.operations) if read.key.startswith(protocol)]
-    assert said
-    assert said[1] == reads[0].value
-    assert said[1].startswith(colour)
+    assert match
+    assert match[1] == reads[0].value
+    assert match[1].startswith(colour)
 
 
-def test_the_history_says_who_answered_the_stale_read_and_who_had_acknowledged_what(hard):
-    told = [op.answered_by for op in hard.history.operations if op.key == "notes/as_in_the_notes-1"]
-    hosts = [{int(name.removeprefix("host-")) for name in names} for names in told]
+def test_the_history_records_which_hosts_answered_each_operation(hard):
+    responders = [op.answered_by for op in hard.history.operations if op.key == "notes/as_in_the_notes-1"]
+    hosts = [{int(name.removeprefix("host-")) for name in names} for names in responders]
     assert hosts == [{1, 2, 3, 4, 5}, {1, 4, 5}, {2, 3, 5}, {1, 2, 3}]
 
 
-def test_the_stale_replicas_are_those_of_the_table():
-    """Seed 10: there replica 2 gets the write late, when its host is dead already."""
+def test_the_replicas_named_as_stale_match_the_table():
+    """With seed 10, the write reaches replica 2 late, after its host has died."""
     act = simulated("hard", "--protocol", "full", "--operations", "5", seed=10).acts[2]
-    said = " ".join(" ".join(act).split())
-    (newest,) = re.findall(r"a read returns (\S+)", said)
+    output = " ".join(" ".join(act).split())
+    (newest,) = re.findall(r"a read returns (\S+)", output)
     held = re.findall(r"^    (\d) .* (\S+)$", "\n".join(act), flags=re.M)
     stale = [index for index, value in held if value != newest]
     assert len(held) == 5
-    assert f"the hosts are back; stale: {', '.join(stale)}. Any" in said
+    assert f"the hosts are back; stale: {', '.join(stale)}. Any" in output
 
 
 def test_a_refused_write_leaves_the_last_completed_value(hard):
@@ -169,31 +169,31 @@ ALARMS = re.compile(r"PUBLISHED|STORED|NOT |SUCCEEDS|A REPLICA|DISAGREE")
                   "2 answered, 3 are out of reach (no live host): nothing was changed"]),
     ],
 )  # fmt: skip
-def test_a_run_says_that_each_guard_has_held(demo, sentences, default_run):
+def test_a_run_reports_that_each_safeguard_held(demo, sentences, default_run):
     played = default_run(demo).played
-    said = " ".join(played.stdout.split())
-    assert [sentence for sentence in sentences if sentence not in said] == [], str(played)
-    assert not ALARMS.search(said), str(played)
+    output = " ".join(played.stdout.split())
+    assert [sentence for sentence in sentences if sentence not in output] == [], str(played)
+    assert not ALARMS.search(output), str(played)
 
 
-def test_no_step_stands_before_its_cause(default_run):
+def test_the_steps_of_a_write_are_printed_in_causal_order(default_run):
     steps = re.findall(r" ms \S+ ([A-Za-z]+(?: [a-z]+)?)", default_run("medium").said_in(4))
     assert steps == ["primary has", "published", "backup has", "ACK received", "committed", "is answered"]
 
 
 def said_by(act, group):
-    """What an act says of participants that let everything pass."""
+    """Run an act on mock participants that refuse nothing, and return what it prints."""
     act(group)
     return " ".join(call.args[0] for call in group.stage.story.say.call_args_list)
 
 
-def test_a_configuration_that_should_be_refused_is_seen_to_be_published(monkeypatch):
+def test_a_wrongly_published_configuration_is_reported(monkeypatch):
     monkeypatch.setattr(easy_demo, "overwrite", MagicMock())
     monkeypatch.setattr(easy_demo, "publish", lambda client, change: Copy(7, change))
     assert "chunk_size=-1 is PUBLISHED: {'chunk_size': -1}" in said_by(easy_demo.code_stays_text, MagicMock())
 
 
-def test_a_request_that_should_be_refused_is_seen_to_be_stored_by_the_notes_primary_too(monkeypatch):
+def test_a_wrongly_stored_request_is_reported_for_both_protocols(monkeypatch):
     monkeypatch.setattr(medium_demo, "NotesPair", MagicMock())
     monkeypatch.setattr(medium_demo, "judge_payloads", MagicMock())
     assert "the user is answered: STORED" in said_by(medium_demo.notes_backup_dies, MagicMock())
@@ -203,18 +203,18 @@ def test_a_request_that_should_be_refused_is_seen_to_be_stored_by_the_notes_prim
     pair.leading.return_value.read.return_value = b"order-1"
     assert "the user is answered: STORED" in said_by(medium_demo.backup_dies, pair)
     assert "with a different payload: STORED" in said_by(medium_demo.the_same_request_again, pair)
-    said = said_by(medium_demo.primary_cut_off, pair)
-    assert "its read: NOT FENCED: b'order-1'" in said
-    assert "its write: NOT FENCED: STORED" in said
+    output = said_by(medium_demo.primary_cut_off, pair)
+    assert "its read: NOT FENCED: b'order-1'" in output
+    assert "its write: NOT FENCED: STORED" in output
 
 
-def test_replicas_that_should_refuse_or_agree_are_seen_not_to():
+def test_replicas_that_wrongly_accept_or_disagree_are_reported():
     replicas = MagicMock()
     replicas.holdings.side_effect = ["before", "after"]
     replicas.client.return_value.write.return_value = "v-1"
-    said = said_by(hard_demo.too_few, replicas)
-    assert "a write with two hosts SUCCEEDS: v-1" in said
-    assert "A REPLICA has changed" in said
+    output = said_by(hard_demo.too_few, replicas)
+    assert "a write with two hosts SUCCEEDS: v-1" in output
+    assert "A REPLICA has changed" in output
     assert "its user is told STORED: " in said_by(hard_demo.half_stored, replicas)
     replicas.stage.run_all.return_value = ("v-2", "v-3")
     replicas.client.return_value.read.side_effect = ["v-2", "v-3", "v-2"]
@@ -225,18 +225,18 @@ def test_replicas_that_should_refuse_or_agree_are_seen_not_to():
 
 
 @pytest.mark.parametrize("noticed", [True, False])
-def test_sessions_have_expired_only_where_they_have(noticed, monkeypatch):
+def test_session_expiry_is_reported_only_if_it_happened(noticed, monkeypatch):
     monkeypatch.setattr(replica_set, "DEATH_IS_NOTICED_S", 0.05)
-    said = []
+    sentences = []
     stage = SimpleNamespace(story=MagicMock(), rest=lambda seconds: None)
-    stage.story.say = said.append
+    stage.story.say = sentences.append
     hosts = [MagicMock(spec=Participant) for _ in range(5)]
     for number, host in enumerate(hosts, 1):
         host.name = f"worker-{number}"
     replicas = MagicMock(spec=ReplicaSet, stage=stage, hosts=hosts)
     replicas.dead.return_value = noticed
     replica_set.hosts_die_while_a_client_writes(replicas)
-    (sentence,) = said
+    (sentence,) = sentences
     assert sentence.startswith("worker-2 and worker-3 crash")
     assert ("until their sessions have expired" in sentence) == noticed
     assert ("not both sessions have expired" in sentence) != noticed
@@ -246,61 +246,61 @@ def test_sessions_have_expired_only_where_they_have(noticed, monkeypatch):
 
 
 class Shown:
-    """An act of a run with ``--step``: what it says, and what the history has of what it names."""
+    """The text of one act of a ``--step`` run, with the reads and writes of the run's history."""
 
     def __init__(self, act, history):
         self.said = " ".join(" ".join(act).split())
         self.writes, self.reads = writes(history.operations), answered_reads(history.operations)
 
     def write(self, what):
-        """The write of the value that the act names so."""
+        """Return the write of the value that the pattern ``what`` captures in the act's text."""
         value = re.search(what, self.said)[1]
-        return next(one for one in self.writes if str(one.value) == value)
+        return next(op for op in self.writes if str(op.value) == value)
 
     def readers(self, written):
-        """Who has read it, once it had been answered or given up."""
-        found = [one for one in self.reads if (one.key, one.value) == (written.key, written.value)]
-        return [one.process for one in found if one.invoked_ns > written.returned_ns]
+        """Return the processes that read the value after its write had returned or been given up."""
+        found = [op for op in self.reads if (op.key, op.value) == (written.key, written.value)]
+        return [op.process for op in found if op.invoked_ns > written.returned_ns]
 
     def refused(self, protocol):
-        """The first write of this protocol that was refused."""
-        return next(one for one in self.writes if one.outcome == "refused" and one.key.startswith(protocol))
+        """Return the first refused write of this protocol."""
+        return next(op for op in self.writes if op.outcome == "refused" and op.key.startswith(protocol))
 
 
 def is_lost(act):
-    """Ada's update."""
+    """Return whether Ada's update was lost."""
     ends = ast.literal_eval(re.search(r"every replica ends with (\{.*?\})", act.said)[1])
     return act.write(r"ada publishes chunk_size=(\d+)").value not in ends.values()
 
 
 def is_late(act):
-    """The copy that was cut off read the old value after the new one was published, and then the new one."""
+    """Return whether the cut-off replica read the old value after the update, and later the new one."""
     new, victim = act.write(r"publishes chunk_size=(\d+)"), re.search(r"(\S+) is cut;", act.said)[1]
-    later = [one for one in act.reads if one.process == victim and one.invoked_ns > new.returned_ns]
-    values = [one.value for one in later if one.key == new.key]
+    later = [op for op in act.reads if op.process == victim and op.invoked_ns > new.returned_ns]
+    values = [op.value for op in later if op.key == new.key]
     return values[0] != new.value and new.value in values
 
 
 def is_newest(act):
-    """What was read is the last that had been written."""
+    """Return whether the read returned the last value written before it."""
     found = act.write(r"read of 1, 2, 3 returns (\S+):")
-    read = next(one for one in act.reads if one.value == found.value)
-    return [one for one in act.writes if one.key == read.key and one.precedes(read)][-1] == found
+    read = next(op for op in act.reads if op.value == found.value)
+    return [op for op in act.writes if op.key == read.key and op.precedes(read)][-1] == found
 
 
-# What each question's answer comes to, in the history of the run that asked it.
+# For each question, a check that the run's history agrees with the right answer.
 ANSWERS = {
     "blind": is_lost,
     "conditional": lambda act: not is_lost(act) and re.search(r"by ada: [12], by bob: [12]", act.said),
     "update": lambda act: act.write(r"chunk_size=(\d+) is zxid").outcome == "ok",
     "old copy": is_late,
-    "code": lambda act: all(type(one.value) is int for one in act.reads),
+    "code": lambda act: all(type(op.value) is int for op in act.reads),
     "volatile": lambda act: act.readers(act.refused("notes")) == ["notes-backup"],
     "aborted": lambda act: act.readers(act.refused("full")) == [],
     "stored": lambda act: (
         act.said.index("backup has") < act.said.index("ACK rec") < act.said.index("answered")
     ),
-    "twice": lambda act: len(act.writes) > len({one.key for one in act.writes}) and "twice" in act.said,
+    "twice": lambda act: len(act.writes) > len({op.key for op in act.writes}) and "twice" in act.said,
     "master lost": lambda act: "successor" in act.readers(act.write(r"disk: b'(.*?)'")),
     "red, green, blue": lambda act: len(re.findall(r" [123] znode version 2 ", act.said)) == 3,
     "versions": is_newest,
@@ -317,16 +317,21 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize("demo", ["easy", "medium", "hard"])
-def test_an_act_plays_what_it_asks_and_ends_as_its_answer_says(demo, simulate, tmp_path):
+def test_each_act_ends_as_the_answer_to_its_question_predicts(demo, simulate, tmp_path):
     played = simulate(demo, "--step", "--history", str(tmp_path / "history"))
     history = read_history((tmp_path / "history").read_text(encoding="utf-8").splitlines())
     shown = [Shown(act, history) for act in played.acts]
-    asked = [(name, act) for act in shown for name, one in SCENES.items() if f": {one['ask']} A " in act.said]
+    asked = [
+        (name, act)
+        for act in shown
+        for name, question in SCENES.items()
+        if f": {question['ask']} A " in act.said
+    ]
     assert len(asked) == played.stdout.count("Predict: ") >= 5
     assert [name for name, act in asked if not ANSWERS[name](act)] == []
 
 
-def test_the_notes_wait_as_long_as_the_first_act_says(default_run):
+def test_the_naive_primary_waits_as_long_as_the_first_act_says(default_run):
     run = default_run("medium")
-    said = re.search(r"waits (\d) s for the ACK, the notes' too", run.said_in(1))
-    assert f"{said[1]}.0 s after asking" in run.said_in(2)
+    match = re.search(r"waits (\d) s for the ACK, the notes' too", run.said_in(1))
+    assert f"{match[1]}.0 s after asking" in run.said_in(2)

@@ -1,4 +1,4 @@
-"""On Windows a student has the demos, the homework and the simulation; for the rest one line names WSL2."""
+"""These tests check that demos, homework and simulation work on Windows, and that the rest names WSL2."""
 
 import os
 import re
@@ -17,7 +17,7 @@ WHOLE = pytest.mark.whole
 
 
 def on_windows(*command, typed=""):
-    """As nearly as a Python elsewhere can tell: see the sitecustomize.py."""
+    """Run a Python command with the limits of Windows, which sitecustomize.py imitates."""
     places = os.pathsep.join(map(str, (Path(__file__).parent / "as_on_windows", ROOT)))
     environ = {**os.environ, "PYTHONPATH": places, "ZK_HOSTS": ""}
     return python(*command, env=environ, input=typed, encoding="utf-8", timeout=230)
@@ -25,36 +25,38 @@ def on_windows(*command, typed=""):
 
 @WHOLE
 def test_the_three_demos_are_simulated_and_the_first_line_says_why():
-    done = on_windows("-m", "lab", "demo", "--operations", "20")
+    process = on_windows("-m", "lab", "demo", "--operations", "20")
 
-    verdicts = [line for line in done.stdout.splitlines() if line.startswith("VERDICT held: ")]
-    assert [line.endswith("; simulated") for line in verdicts] == [True, True, True], done.stderr
-    assert "simulated, since there is no ZooKeeper: on Windows, " in done.stderr.splitlines()[0]
-    assert done.returncode == 0
+    verdicts = [line for line in process.stdout.splitlines() if line.startswith("VERDICT held: ")]
+    assert [line.endswith("; simulated") for line in verdicts] == [True, True, True], process.stderr
+    assert "simulated, since there is no ZooKeeper: on Windows, " in process.stderr.splitlines()[0]
+    assert process.returncode == 0
 
 
-@pytest.mark.parametrize("demo", [DEMOS[0], *(pytest.param(one, marks=WHOLE) for one in DEMOS[1:])])
-def test_a_seed_is_the_same_screen_as_elsewhere_though_each_step_waits_for_enter(demo, tmp_path, monkeypatch):
+@pytest.mark.parametrize("demo", [DEMOS[0], *(pytest.param(name, marks=WHOLE) for name in DEMOS[1:])])
+def test_step_on_windows_gives_the_same_output_for_the_same_seed(demo, tmp_path, monkeypatch):
     monkeypatch.setenv("TMPDIR", str(tmp_path))
-    (tmp_path / "k8s-zk-demo-1-left").mkdir()  # whose process must not be asked for
+    (tmp_path / "k8s-zk-demo-1-left").mkdir()  # Windows must not probe this folder's process id
 
-    done = on_windows(SCRIPTS[demo], "--seed", "5", "--step", typed="\n" * 30)
+    process = on_windows(SCRIPTS[demo], "--seed", "5", "--step", typed="\n" * 30)
 
-    assert_one_line(done.stderr, SCRIPTS[demo], "simulated", "WSL2")
+    assert_one_line(process.stderr, SCRIPTS[demo], "simulated", "WSL2")
     for_a_class = r"  \[Enter\]\n|  (Predict|Why [A-D]|[A-D]): .*\n(    .*\n)*"
-    assert re.sub(for_a_class, "", done.stdout) == simulated(demo).stdout
+    assert re.sub(for_a_class, "", process.stdout) == simulated(demo).stdout
     assert [left.name for left in tmp_path.iterdir()] == ["k8s-zk-demo-1-left"]
 
 
 @pytest.mark.parametrize("code_page", ["cp437", "cp1252", "utf-8"])
 def test_the_printed_sheet_has_its_quotation_marks_in_every_code_page(code_page):
-    done = python("-m", "app.demo.questions", env={**os.environ, "PYTHONIOENCODING": code_page}, text=False)
-    shown = unescape(done.stdout.decode("utf-8"))  # as its head tells the browser
-    assert [one["ask"] for one in SCENES.values() if one["ask"] not in shown] == []
+    process = python(
+        "-m", "app.demo.questions", env={**os.environ, "PYTHONIOENCODING": code_page}, text=False
+    )
+    shown = unescape(process.stdout.decode("utf-8"))  # the charset that the HTML declares
+    assert [question["ask"] for question in SCENES.values() if question["ask"] not in shown] == []
 
 
 @WHOLE
-def test_the_homework_is_graded_and_a_letter_that_the_screen_lacks_does_no_harm(tmp_path):
+def test_homework_is_graded_and_unencodable_characters_are_replaced(tmp_path):
     right = handed_in(ANSWERS["eventual"].RIGHT, tmp_path)
     assert on_windows("-m", "homework", "eventual", str(right)).stdout.endswith(
         "SCORE 100 of 100: every promise held\n"
@@ -66,11 +68,11 @@ def test_the_homework_is_graded_and_a_letter_that_the_screen_lacks_does_no_harm(
 
 
 @WHOLE
-def test_the_simulation_plays_all_worlds_but_the_workers(tmp_path):
-    done = on_windows("-m", "proof", "simulate", "--seeds", "1", "--export", str(tmp_path))
+def test_the_simulation_runs_every_workload_except_the_worker(tmp_path):
+    process = on_windows("-m", "proof", "simulate", "--seeds", "1", "--export", str(tmp_path))
 
-    assert "VERDICT held: no promise was broken in 3 seeds" in done.stdout, done.stderr
-    assert "simulate: no world of the worker: on Windows, " in done.stderr
+    assert "VERDICT held: no promise was broken in 3 seeds" in process.stdout, process.stderr
+    assert "simulate: no world of the worker: on Windows, " in process.stderr
     history = str(next(tmp_path.glob("quorum-*.jsonl")))
     assert "VERDICT held: " in on_windows("-m", "app.checker", history).stdout
     drawn = on_windows("-m", "app.checker.timeline", history, str(tmp_path / "seen.html"))
@@ -88,8 +90,8 @@ def test_the_simulation_plays_all_worlds_but_the_workers(tmp_path):
         ("lab run -- python3", UNREACHABLE),
     ],
 )
-def test_what_is_not_there_names_the_way_to_it(command, status):
-    done = on_windows("-m", *command.split())
+def test_an_unsupported_command_points_to_wsl(command, status):
+    process = on_windows("-m", *command.split())
 
-    assert_one_line(done.stderr, "on Windows", "`wsl --install`")
-    assert (done.returncode, done.stdout) == (status, "")
+    assert_one_line(process.stderr, "on Windows", "`wsl --install`")
+    assert (process.returncode, process.stdout) == (status, "")

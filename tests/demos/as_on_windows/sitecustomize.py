@@ -1,6 +1,6 @@
-"""Every Python that has this folder in PYTHONPATH lacks what Windows lacks, as far as we may notice.
+"""This module imitates the limits of Windows in every Python that has this folder in PYTHONPATH.
 
-The standard library keeps what it has: so that is imported first, and all others get copies with less.
+The standard library needs the POSIX functions, so it is imported first. Later imports get reduced copies.
 """
 
 import fcntl
@@ -17,7 +17,7 @@ from typing import Any, NoReturn
 
 LIBRARY = ("multiprocessing.popen_spawn_posix", "shutil", "subprocess", "tempfile")
 MODULES = ("crypt", "fcntl", "grp", "posix", "pty", "pwd", "readline", "resource", "syslog", "termios", "tty")
-# Of os and signal; what begins so.
+# Names with these prefixes are removed from os and signal.
 MISSING = (
     "O_CLOEXEC", "O_DIRECTORY", "O_NO", "O_SYNC", "chown", "fchown", "fork", "getegid", "geteuid", "getgid",
     "getgroups", "getloadavg", "getpgid", "getpgrp", "getpriority", "getsid", "getuid", "killpg", "mkfifo",
@@ -27,10 +27,11 @@ MISSING = (
     "alarm", "pause", "pthread_", "setitimer", "siginterrupt", "sigwait",
 )  # fmt: skip
 HEARD = (signal.SIGABRT, signal.SIGFPE, signal.SIGILL, signal.SIGINT, signal.SIGSEGV, signal.SIGTERM)
-O_BINARY = os.O_CLOEXEC  # a flag that is there, and harms nobody
+O_BINARY = os.O_CLOEXEC  # an existing flag with no effect on the tests
 
 
 def replace(module: ModuleType, missing: tuple[str, ...], **other: Any) -> None:
+    """Replace a module by a copy without the ``missing`` prefixes and with the ``other`` attributes."""
     copy = ModuleType(module.__name__)
     kept = {name: value for name, value in vars(module).items() if not name.startswith(missing)}
     vars(copy).update(kept | other)
@@ -72,9 +73,12 @@ def rename(source: Any, target: Any) -> Any:
 
 
 def of_closed(act: Any) -> Any:
+    """Wrap a file operation so that it fails while this process has the file open, as on Windows."""
+
     def checked(path: Path, *given: Any, **more: Any) -> Any:
         if path.exists() and any(
-            one.exists() and one.samefile(path) for one in Path("/proc/self/fd").glob("*")
+            descriptor.exists() and descriptor.samefile(path)
+            for descriptor in Path("/proc/self/fd").glob("*")
         ):
             raise PermissionError(32, "It is being used by another process", str(path))
         return act(path, *given, **more)
@@ -83,8 +87,8 @@ def of_closed(act: Any) -> Any:
 
 
 def wait_for_sockets(*given: Any) -> Any:
-    for one in (one for some in given[:3] for one in some):
-        if not stat.S_ISSOCK(os.fstat(one if isinstance(one, int) else one.fileno()).st_mode):
+    for handle in (handle for handles in given[:3] for handle in handles):
+        if not stat.S_ISSOCK(os.fstat(handle if isinstance(handle, int) else handle.fileno()).st_mode):
             raise OSError(10038, "An operation was attempted on something that is not a socket")
     return select.select(*given)
 
