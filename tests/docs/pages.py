@@ -1,4 +1,4 @@
-"""The pages as a test reads them: their commands, their links, the code that they name."""
+"""These helpers extract code blocks, commands and links from the Markdown pages, and run the commands."""
 
 import re
 from dataclasses import dataclass
@@ -19,7 +19,7 @@ PYTHON = ".venv/bin/python"
 
 @dataclass(frozen=True)
 class Block:
-    """A fenced block of a page, and the last heading above it."""
+    """A fenced code block of a page, with the last heading above it."""
 
     page: str
     heading: str
@@ -28,12 +28,12 @@ class Block:
 
     @property
     def lines(self):
-        """Its commands."""
+        """The block's non-empty lines, stripped."""
         return [line.strip() for line in self.text.splitlines() if line.strip()]
 
 
 def blocks(page):
-    """Of a page, named from the top of the tree."""
+    """Return the fenced blocks of a page, whose path is relative to the repository's root."""
     found = []
     heading = ""
     kind = None
@@ -54,28 +54,28 @@ def blocks(page):
 
 
 def commands(page):
-    """The lines of its ``sh`` blocks."""
+    """Return the lines of the page's ``sh`` blocks."""
     return [line for block in blocks(page) if block.kind == "sh" for line in block.lines]
 
 
 def typed(command, servers):
-    """Run a command as a user types it, with these servers and no others; the last line that it says."""
-    # Patience: one of them is a file of tests.
-    done = ended("sh", "-c", command, env=surroundings() | servers, input="\n" * 40, timeout=580)
-    if done.returncode == IN_DOUBT:
-        raise InconclusiveRunError(done.stdout[-2000:])
-    convicted = "--weak" in command  # a quorum that is too small, and all else ends well
-    assert done.returncode == int(convicted), done.stdout[-2000:] + done.stderr[-2000:]
-    return done.stdout.rstrip("\n").rpartition("\n")[2]
+    """Run a shell command with only these ZooKeeper variables, check its status, and return its last line."""
+    # The timeout is long because one of the commands runs a file of tests.
+    process = ended("sh", "-c", command, env=surroundings() | servers, input="\n" * 40, timeout=580)
+    if process.returncode == IN_DOUBT:
+        raise InconclusiveRunError(process.stdout[-2000:])
+    expects_violation = "--weak" in command  # only weak quorums should exit with status 1
+    assert process.returncode == int(expects_violation), process.stdout[-2000:] + process.stderr[-2000:]
+    return process.stdout.rstrip("\n").rpartition("\n")[2]
 
 
 def prose(page):
-    """A page without its blocks."""
+    """Return the text of a page without its fenced blocks."""
     return re.sub(r"^```.*?^```$", "", (ROOT / page).read_text(encoding="utf-8"), flags=re.S | re.M)
 
 
 def links(page):
-    """(text, target) of its links into the tree; the target without its anchor, from the top of the tree."""
+    """Return (text, target) for each local link. Targets are relative to the root and have no anchor."""
     found = re.findall(r"\[([^]]+)\]\(([^)]+)\)", prose(page))
     here = (ROOT / page).parent
     inside = [(text, target.partition("#")[0]) for text, target in found if "://" not in target]
@@ -83,7 +83,7 @@ def links(page):
 
 
 def named(path):
-    """Every class, function, method, constant and attribute that a module defines."""
+    """Return the names of all classes, functions, methods, constants and attributes that a module defines."""
     text = (ROOT / path).read_text(encoding="utf-8")
     values = re.findall(r"^\s*(?:self\.)?(\w+)(?:: [^=\n]+)? = ", text, flags=re.M)
     return {*values, *re.findall(r"^\s*(?:class|def) (\w+)", text, flags=re.M)}

@@ -1,4 +1,4 @@
-"""Every command of a page: run as a user types it, or looked at. Those for a cluster are in tests/k8s."""
+"""These tests run or parse every command in the docs. The commands for a cluster are tested in tests/k8s."""
 
 import importlib
 import re
@@ -45,14 +45,14 @@ RUN = [line for line in LEFT if re.match(rf"(ZK_HOSTS=\S+ )?{PYTHON} ", line)]
 LIGHT = " --simulated --operations 30"
 
 
-def test_every_command_is_of_a_kind_that_is_tested():
+def test_every_documented_command_belongs_to_a_tested_category():
     assert {*LEFT} - {*CLUSTER, *MAKE, *RUN} == set()
 
 
 def run(line, servers):
-    """The same command, with this interpreter, these servers, and a load for a test.
+    """Run a documented command with this interpreter, these servers and a small workload.
 
-    One of the laboratory's demos has real servers; the others' options are looked at on simulated ones.
+    One lab demo uses real servers. The options of the others are checked on simulated servers.
     """
     command = line.replace(PYTHON, sys.executable).replace("--operations 2000", "--operations 40")
     command = command.removesuffix(" > questions.html")  # nothing is left in the tree
@@ -67,7 +67,7 @@ def run(line, servers):
 @pytest.mark.whole
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("line", [line for line in RUN if "--simulated" not in line])
-def test_a_command_runs_and_says_what_it_found(line, ensemble):
+def test_a_documented_command_runs_and_a_demo_prints_a_verdict(line, ensemble):
     servers = {"ZK_HOSTS": ensemble.hosts, "LAB_CONTROL": ensemble.control or ""}
     assert run(line, servers).startswith("VERDICT ") or " demo" not in line
 
@@ -79,7 +79,7 @@ def test_a_simulated_command_runs(line):
 
 
 def test_a_history_is_written_judged_and_drawn(tmp_path):
-    """In the order of the page, in a folder of the test's."""
+    """The commands run in the page's order and write to a temporary folder."""
     lines = [
         line for line in commands("docs/histories.md") if re.search(r"history\.jsonl|timeline\.html", line)
     ]
@@ -90,7 +90,7 @@ def test_a_history_is_written_judged_and_drawn(tmp_path):
 
 
 @pytest.mark.parametrize("line", MAKE)
-def test_a_make_command_can_be_given(line):
+def test_a_documented_make_command_has_a_valid_target_and_options(line):
     _, target, *options = shlex.split(line)
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     assert re.search(rf"^{target}:", makefile, flags=re.M)
@@ -98,7 +98,7 @@ def test_a_make_command_can_be_given(line):
         name, equals, words = option.partition("=")
         assert name == "OPTIONS" or (not equals and target in ("demo", "homework"))
         words = words if equals else name
-        # What isn't ours (make lock) gets them as they are.
+        # Options for other tools (make lock) are passed through, so they are not checked.
         (module, *verb), _ = OTHER_VERBS.get(target, (["lab", target], ""))
         if module == "proof":
             proof_parser().parse_args([*verb, *words.split()])
@@ -117,18 +117,18 @@ def test_a_make_command_can_be_given(line):
     ],
 )
 def test_a_second_word_after_make_demo_or_homework_is_its_option(goals, runs):
-    done = ended("make", "--dry-run", *goals.split(), env=surroundings("MAKEFLAGS", "OPTIONS"))
-    (line,) = (line for line in done.stdout.splitlines() if " -m lab " in line)
+    process = ended("make", "--dry-run", *goals.split(), env=surroundings("MAKEFLAGS", "OPTIONS"))
+    (line,) = (line for line in process.stdout.splitlines() if " -m lab " in line)
     assert line.partition(" -m lab ")[2].partition("&")[0].split() == runs.split()
 
 
 @pytest.mark.parametrize("line", [line for line in ALL if " -m lab " in line])
-def test_a_command_of_the_laboratory_can_be_given(line):
+def test_a_documented_lab_command_parses(line):
     lab_parser().parse_known_args(shlex.split(line)[3:])
 
 
 @pytest.mark.parametrize("line", PROOF)
-def test_a_command_of_the_proof_can_be_given(line):
+def test_a_documented_proof_command_parses(line):
     proof_parser().parse_args(shlex.split(line)[3:])
 
 
@@ -136,13 +136,13 @@ OF_DEMOS = {line: found for line in ALL if (found := re.search(r"lab demo (\w+)|
 
 
 @pytest.mark.parametrize("line", sorted(line for line, found in OF_DEMOS.items() if found[1] != "cache"))
-def test_a_demo_takes_the_options_that_a_page_gives_it(line):
+def test_a_demo_accepts_its_documented_options(line):
     script = DEMOS.get(OF_DEMOS[line][1], OF_DEMOS[line][0])
     options = shlex.split(line[OF_DEMOS[line].end() :].partition(" | ")[0])
     assert importlib.import_module(script.removesuffix(".py")).DEMO.options(options)
 
 
-def test_the_page_of_demos_has_every_option():
+def test_the_docs_list_every_demo_option():
     source = (ROOT / "app/demo/options.py").read_text(encoding="utf-8")
     options = {option for option in re.findall(r'"(--[a-z-]+)"', source) if option != "--help"}
     table = (ROOT / "docs/demos.md").read_text(encoding="utf-8").partition("## Options")[2].partition("##")[0]

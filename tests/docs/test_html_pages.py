@@ -1,4 +1,4 @@
-"""``make pages``: what is linked is there, and every table can fill a screen."""
+"""These tests check that the HTML from ``make pages`` has working links and tables that can be projected."""
 
 import re
 
@@ -7,7 +7,7 @@ import pytest
 from docs.generate.pages import page, sources
 from tests.conftest import ROOT
 
-# What the last row can read on a small projector.
+# The smallest font that the back of a classroom can read on a small projector.
 LEAST_PX = 14
 
 
@@ -16,10 +16,10 @@ def undrawn(diagram):
 
 
 @pytest.mark.parametrize("source", sources(), ids=str)
-def test_every_link_leads_to_a_page_a_picture_or_the_tree(source):
+def test_every_link_points_to_an_existing_file(source):
     html = page(source, undrawn)
     here = ROOT / "pages" / source.parent
-    pages = {(ROOT / "pages" / one).with_suffix(".html") for one in sources()}
+    pages = {(ROOT / "pages" / path).with_suffix(".html") for path in sources()}
     for target in re.findall(r'(?:href|src)="(?!\w+:|#)([^"#]+)', html):
         found = (here / target).resolve()
         copied = ROOT / found.relative_to(ROOT / "pages") if found.is_relative_to(ROOT / "pages") else found
@@ -27,8 +27,8 @@ def test_every_link_leads_to_a_page_a_picture_or_the_tree(source):
     assert "```" not in html
 
 
-def test_every_link_to_a_heading_finds_it():
-    html = {ROOT / one.with_suffix(".html"): page(one, undrawn) for one in sources()}
+def test_every_anchor_link_has_a_target():
+    html = {ROOT / path.with_suffix(".html"): page(path, undrawn) for path in sources()}
     links = [
         ((here.parent / target).resolve() if target else here, name)
         for here, text in html.items()
@@ -39,7 +39,7 @@ def test_every_link_to_a_heading_finds_it():
 
 
 @pytest.mark.whole
-def test_every_table_fills_a_projected_screen_and_can_be_read(browser):
+def test_every_projected_table_fits_the_screen_and_is_legible(browser):
     tab = browser.new_page(viewport={"width": 1280, "height": 720})
     small = []
     for source in sources():

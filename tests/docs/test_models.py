@@ -1,4 +1,4 @@
-"""docs/models.md says of its histories what the checker says."""
+"""These tests check that the verdicts in docs/models.md agree with the checker."""
 
 import re
 from typing import get_args
@@ -17,12 +17,12 @@ CLAIMS = [claim.lower() for claim in re.findall(r"^```\nChecker: (.*)$", TEXT, f
 
 
 def claimed(claim):
-    """Guarantee -> verdict, of "violated: a, b. held: c." """
+    """Parse a claim such as "violated: a, b. held: c." into a mapping from guarantee to verdict."""
     parts = re.findall(r"(held|violated): ([^.]+)\.", claim)
     return {name.strip(): verdict for verdict, names in parts for name in names.split(",")}
 
 
-def test_every_model_of_the_chapter_has_a_history_and_every_history_a_verdict():
+def test_every_model_has_a_history_and_every_history_a_verdict():
     headings = [block.heading for block in HISTORIES]
     assert headings == [
         "Strict, and linearizable", "Sequential", "Causal", "Eventual",
@@ -32,9 +32,9 @@ def test_every_model_of_the_chapter_has_a_history_and_every_history_a_verdict():
 
 
 @pytest.mark.parametrize(
-    ("drawing", "claim"), [(one.text, claim) for one, claim in zip(HISTORIES, CLAIMS, strict=True)]
+    ("drawing", "claim"), [(block.text, claim) for block, claim in zip(HISTORIES, CLAIMS, strict=True)]
 )
-def test_the_checker_says_what_the_page_says(drawing, claim):
+def test_the_checker_agrees_with_the_documented_verdicts(drawing, claim):
     expected = claimed(claim)
     assert expected
     assert set(expected) <= set(get_args(Guarantee))
@@ -42,7 +42,7 @@ def test_the_checker_says_what_the_page_says(drawing, claim):
     assert {name: found[name].verdict for name in found if name in expected} == expected
 
 
-def test_each_is_violated_somewhere():
+def test_every_guarantee_is_violated_by_some_example():
     verdicts = [claimed(claim) for claim in CLAIMS]
     for name in get_args(Guarantee):
-        assert any(one.get(name) == "violated" for one in verdicts), name
+        assert any(by_guarantee.get(name) == "violated" for by_guarantee in verdicts), name

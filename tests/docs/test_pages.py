@@ -1,4 +1,7 @@
-"""Every link of a page leads somewhere, as does every path that a page, a docstring or a comment names."""
+"""These tests check the pages' links and blocks, and that every cited path exists.
+
+Paths are checked in pages, docstrings and comments.
+"""
 
 import re
 
@@ -9,17 +12,17 @@ from docs.generate.diffs import PAGE, regenerated
 from tests.conftest import ROOT
 from tests.docs.pages import PAGES, blocks, commands, exists, links, named
 
-# In a walk through the code a link's text is a name: `publish`, `Register.read`.
+# In a code walkthrough, a link's text is an identifier: `publish`, `Register.read`.
 _NAME = re.compile(r"`(\w+(?:\.\w+)?)`")
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_every_link_leads_somewhere(page):
+def test_every_link_target_exists(page):
     assert [target for _, target in links(page) if not exists(target)] == []
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_every_name_is_defined_in_the_file_that_its_link_leads_to(page):
+def test_every_linked_name_is_defined_in_the_linked_file(page):
     missing = [
         f"{name[1]} in {target}"
         for text, target in links(page)
@@ -37,7 +40,7 @@ def test_a_protocol_page_walks_through_the_code_of_both_protocols(page):
     assert "app/consistency/as_in_the_notes.py" in targets
 
 
-def test_the_readme_leads_to_every_page():
+def test_the_readme_links_to_every_page():
     reached = {target for _, target in links("README.md")}
     assert {page for page in PAGES if page.startswith("docs/")} <= reached
 
@@ -49,29 +52,29 @@ def test_the_glossary_is_in_alphabetical_order():
     assert words == sorted(words, key=str.lower)
 
 
-def test_the_page_explains_its_words_as_the_glossary_does():
+def test_the_web_uis_definitions_match_the_glossary():
     glossary = (ROOT / "docs/glossary.md").read_text(encoding="utf-8")
     assert words.WORDS.read_text(encoding="utf-8") == words.regenerated(glossary), (
         "python -m docs.generate.words"
     )
 
 
-def test_no_block_is_of_a_kind_that_no_test_knows():
+def test_every_code_block_has_a_known_language():
     kinds = {block.kind for page in PAGES for block in blocks(page)}
     assert kinds <= {"sh", "powershell", "text", "diff", "mermaid", "history", "python", "toml"}
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_what_stands_in_a_block_can_be_pasted(page):
+def test_shell_blocks_have_no_comments_or_placeholders(page):
     """zsh takes no comments at its prompt, and a <placeholder> is a redirection."""
     assert [line for line in commands(page) if re.search(r"(^|\s)#|<\w+[ >]", line)] == []
 
 
-def test_the_diffs_on_the_page_of_exercises_are_their_patches():
+def test_the_documented_exercise_diffs_match_their_patches():
     page = PAGE.read_text(encoding="utf-8")
     assert page.count("```diff\n") == len(list((ROOT / "docs" / "exercises").glob("*.patch")))
     assert regenerated(page) == page, "stale: python -m docs.generate.diffs"
-    assert "eol=lf" in (ROOT / ".gitattributes").read_text()  # `patch` takes no others, on Windows either
+    assert "eol=lf" in (ROOT / ".gitattributes").read_text()  # `patch` needs LF, even on Windows
     assert regenerated(page.replace("N, W, R = 5, 2, 2", "N, W, R = 5, 1, 1")) == page
 
 
@@ -82,7 +85,7 @@ KINDS = {".css", ".html", ".js", ".md", ".patch", ".py", ".toml", ".txt", ".yaml
 _PATH = re.compile(rf"(?<![\w./{{}}-])(?:{'|'.join(ROOMS)})/[\w./-]++(?!\\)")
 _FILE = re.compile(r"(?<![\w./{}*-])[\w-]+\.(?:md|patch|py)\b")
 _SAID = re.compile(r'""".*?"""|#[^\n]*', re.S)
-# What a reader makes.
+# These files are cited but do not exist, because a reader or a command creates them.
 MADE = {
     "app/answers.zip",  # homework handout
     "one_4711_quorum.py",
@@ -112,11 +115,11 @@ MADE = {
 
 def files():
     found = [*ROOT.iterdir(), *(path for room in ROOMS for path in (ROOT / room).rglob("*"))]
-    return [one for one in found if one.suffix in KINDS or one.name in ("Makefile", "Dockerfile")]
+    return [file for file in found if file.suffix in KINDS or file.name in ("Makefile", "Dockerfile")]
 
 
 def read(path):
-    """Of a test only its comments and docstrings: the files that it works with are its own."""
+    """Return a file's text. For a test, return only comments and docstrings: its code names its own files."""
     text = path.read_text(encoding="utf-8")
     return "\n".join(_SAID.findall(text)) if path.is_relative_to(ROOT / "tests") else text
 

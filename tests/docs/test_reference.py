@@ -1,4 +1,4 @@
-"""docs/settings.md and docs/api.md have every variable and every route, as the code has them."""
+"""These tests check that docs/settings.md and docs/api.md match the code's variables and routes."""
 
 import re
 from http import HTTPStatus
@@ -14,7 +14,7 @@ from app.web.answers import job_view
 from tests.conftest import ROOT
 
 SETTINGS, API = ((ROOT / "docs" / name).read_text(encoding="utf-8") for name in ("settings.md", "api.md"))
-# What a WSGI request has; what Python is started with; words that are no variables.
+# These are WSGI keys and options of Python and eventlet, not settings of this project.
 NOT_OURS = re.compile(r"CONTENT_|HTTP_|PATH_INFO|SCRIPT_NAME|PYTHON|EVENTLET_")
 READ = re.compile(
     r'environ(?:\.get)?[\[(]\s*"([A-Z_]+)"(?!\] = )|(?:environ,|\bnumber\()\s*"([A-Z_]+)"[,)]'
@@ -23,23 +23,24 @@ READ = re.compile(
 
 
 def code(*rooms):
-    """All source below these folders, and the demos."""
+    """Return the source of the demos and of all Python files below these folders."""
     files = [*ROOT.glob("demo_*.py"), *(file for room in rooms for file in (ROOT / room).rglob("*.py"))]
     return "\n".join(file.read_text(encoding="utf-8") for file in files)
 
 
 def rows(page, heading):
-    """The cells of the table rows between a heading and the next one."""
+    """Return the cells of each table row between this heading and the next."""
     part = re.split(r"^#+ ", page.partition(f"# {heading}\n")[2], maxsplit=1, flags=re.M)[0]
     found = re.findall(r"^\| (.+) \|$", part, flags=re.M)
     return [[cell.strip() for cell in row.split(" | ")] for row in found]
 
 
 def quoted(cells, pattern="([^`]+)"):
+    """Return the names that appear in backticks in these cells."""
     return {name for cell in cells for name in re.findall(f"`{pattern}`", cell)}
 
 
-def test_every_variable_that_is_read_has_a_row_and_every_row_is_read():
+def test_the_documented_variables_are_those_that_the_code_reads():
     read = {name for found in READ.findall(code("app", "lab", "proof", "homework")) for name in found if name}
     tables = (*rows(SETTINGS, "A worker"), *rows(SETTINGS, "Demos, the laboratory and make"))
     listed = quoted([row[0] for row in tables])
@@ -51,7 +52,7 @@ def test_every_variable_that_is_read_has_a_row_and_every_row_is_read():
 @pytest.mark.parametrize(
     "row", [row for row in rows(SETTINGS, "A worker") if re.match(r"[\d,]+ to ", row[3])]
 )
-def test_a_numbers_default_and_range_are_those_of_the_refusal(row, tmp_path):
+def test_documented_defaults_and_ranges_match_the_error_message(row, tmp_path):
     [name], default, limits = quoted(row[:1]), row[2], row[3]
     if name == "POD_NAME":
         return
@@ -68,8 +69,8 @@ def test_a_numbers_default_and_range_are_those_of_the_refusal(row, tmp_path):
 
 
 @pytest.mark.parametrize("row", rows(SETTINGS, "The shared configuration")[1:])
-def test_the_shared_values_have_these_ranges(row):
-    [key], (least, most) = quoted(row[:1]), (int(one.replace(",", "")) for one in row[2].split(" to "))
+def test_the_shared_configuration_has_the_documented_ranges(row):
+    [key], (least, most) = quoted(row[:1]), (int(limit.replace(",", "")) for limit in row[2].split(" to "))
     for value in (least, int(row[1]), most):
         parse(f'{{"chunk_size": 1, "{key}": {value}}}'.encode())
     for value in (least - 1, most + 1):
@@ -77,17 +78,17 @@ def test_the_shared_values_have_these_ranges(row):
             parse(f'{{"chunk_size": 1, "{key}": {value}}}'.encode())
 
 
-def test_every_route_has_a_row_and_every_row_is_a_route():
+def test_the_documented_routes_are_those_that_are_served():
     served = re.findall(r'\("(/[^"]*)", "(GET|POST)", ', code("app/web", "app/classroom"))
     assert quoted([row[0] for row in rows(API, "Routes")]) == {f"{method} {rule}" for rule, method in served}
 
 
-def test_every_status_that_the_code_gives_has_a_row():
+def test_the_documented_error_statuses_match_the_code():
     known = {str(int(status)) for status in HTTPStatus if status >= 400}
     given = set(re.findall(r"\b[45]\d\d\b", code("app/web", "app/classroom"))) & known
     assert given == set(re.findall(r"\b[45]\d\d\b", " ".join(row[0] for row in rows(API, "Statuses"))))
 
 
-def test_a_job_has_these_fields():
+def test_a_job_has_the_documented_fields():
     view = job_view(Progress("id", Manifest(job="equalize", name="a.png", size=1, sha256="0" * 64)))
     assert quoted([row[0] for row in rows(API, "A job")]) == set(view)

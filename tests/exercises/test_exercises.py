@@ -1,7 +1,7 @@
-"""Each exercise of docs/break-it-yourself.md: the patch applies, and the checker convicts what it breaks.
+"""These tests check that each patch of docs/break-it-yourself.md applies and causes a violation.
 
-The scenes run as a student runs them, in a process of their own, on a copy of the tree, and on the tree as it
-is. Two of them cut ZooKeeper's own servers off from each other.
+Each scenario runs in a separate process, as a student runs it: once on a patched copy of the source tree
+and once on the original. Two scenarios partition the ZooKeeper servers.
 """
 
 import re
@@ -20,7 +20,7 @@ from tests.docs.pages import PYTHON, blocks
 
 PAGE = "docs/break-it-yourself.md"
 PATCHES = ROOT / "docs" / "exercises"
-# The operation that convicts, in the verdict's own words.
+# For each exercise, a pattern for the violation that the verdict must describe.
 CONVICTED = {
     "no_write_back": r'bob read "v-\d+" .* although ada had already read "v-\d+"',
     "clients_id": r'bob read "v-\d+" .* although ada\'s write of "v-\d+" had been completed',
@@ -34,7 +34,7 @@ SCENE_S = 150.0
 
 
 def copy_of_the_tree(to):
-    """What the demos and the scenes are made of."""
+    """Copy the source that the demos and the scenarios need, and return the destination."""
     mutants.copy_of_the_tree(to, ("app", "lab", "docs/exercises"))
     for script in ROOT.glob("demo_*.py"):
         shutil.copy(script, to)
@@ -42,7 +42,7 @@ def copy_of_the_tree(to):
 
 
 def scene(name, tree, ensemble):
-    """Begun, with this ensemble."""
+    """Start an exercise's scenario in this source tree on this ensemble, and return the process."""
     environ = surroundings() | {"ZK_HOSTS": ensemble.hosts}
     if ensemble.control:
         environ["LAB_CONTROL"] = ensemble.control
@@ -51,14 +51,14 @@ def scene(name, tree, ensemble):
 
 
 def ended(run):
-    """Its status, and all that it said."""
+    """Wait for the process, and return its exit status and output."""
     try:
-        said, _ = run.communicate(timeout=SCENE_S)
+        output, _ = run.communicate(timeout=SCENE_S)
     except subprocess.TimeoutExpired:
         run.kill()
-        said, _ = run.communicate()
-        pytest.fail(f"still running after {SCENE_S:g} s:\n{said}")
-    return run.returncode, said
+        output, _ = run.communicate()
+        pytest.fail(f"still running after {SCENE_S:g} s:\n{output}")
+    return run.returncode, output
 
 
 ALONE = [name for name in CONVICTED if name not in HARM_SERVERS]
@@ -73,18 +73,18 @@ def tree(tmp_path):
 @pytest.mark.parametrize(
     "name", [ALONE[0], *(pytest.param(name, marks=pytest.mark.whole) for name in ALONE[1:])]
 )
-def test_the_tree_as_it_is_holds_and_with_the_patch_it_is_convicted(name, tree, ensemble):
+def test_a_scenario_holds_unpatched_and_is_violated_with_its_patch(name, tree, ensemble):
     apply(PATCHES / f"{name}.patch", tree)
-    as_it_is, patched = scene(name, ROOT, ensemble), scene(name, tree, ensemble)  # in runs of their own
+    as_it_is, patched = scene(name, ROOT, ensemble), scene(name, tree, ensemble)  # they run concurrently
     held, violated = ended(as_it_is), ended(patched)
     check(held, violated, name)
 
 
 @pytest.mark.whole
 @pytest.mark.timeout(400)
-@pytest.mark.usefixtures("servers")  # skipped where they are somebody else's; mended, whatever happens
+@pytest.mark.usefixtures("servers")  # skips external servers, and always undoes the faults
 @pytest.mark.parametrize("name", HARM_SERVERS)
-def test_the_same_where_the_servers_are_harmed(name, tree, ensemble):
+def test_a_scenario_with_server_faults_is_violated_only_with_its_patch(name, tree, ensemble):
     apply(PATCHES / f"{name}.patch", tree)
     held = ended(scene(name, ROOT, ensemble))
     violated = ended(scene(name, tree, ensemble))
@@ -92,24 +92,25 @@ def test_the_same_where_the_servers_are_harmed(name, tree, ensemble):
 
 
 def check(held, violated, name):
-    status, said = held
-    assert status == 0, said
-    assert last_line(said).startswith("VERDICT held: "), said
-    status, said = violated
-    assert status == 1, said
-    assert re.match(f"VERDICT violated: {CONVICTED[name]}", last_line(said)), said
-    if "(disturbed: " not in said:
-        assert same_in_every_run(said) == same_in_every_run(printed_on_the_page(name))
+    """Assert that the original held, and that the patched run showed the documented violation."""
+    status, output = held
+    assert status == 0, output
+    assert last_line(output).startswith("VERDICT held: "), output
+    status, output = violated
+    assert status == 1, output
+    assert re.match(f"VERDICT violated: {CONVICTED[name]}", last_line(output)), output
+    if "(disturbed: " not in output:
+        assert same_in_every_run(output) == same_in_every_run(printed_on_the_page(name))
 
 
 def printed_on_the_page(name):
-    """What the page says that the patched scene prints."""
+    """Return the documented output of the patched scenario."""
     page = (ROOT / PAGE).read_text(encoding="utf-8")
     return re.search(rf"-R < docs/exercises/{name}\.patch\n```\n\n```text\n(.*?)```", page, flags=re.S)[1]
 
 
 def same_in_every_run(said):
-    """Without times and ids."""
+    """Return the output with times and ids masked."""
     return re.sub(r"[0-9.]+ s\b|[0-9a-f-]{36}|, [0-9a-f]{4}\)", "...", said).strip()
 
 
@@ -119,9 +120,9 @@ def last_line(said):
 
 def test_small_quorums_are_refused_before_anything_is_done(tree):
     apply(PATCHES / "small_quorums.patch", tree)
-    done = python("demo_hard_quorum.py", cwd=tree)
-    assert done.returncode == 2, done.stdout + done.stderr
-    assert "r=2 + w=2 is not over n=5" in done.stderr
+    process = python("demo_hard_quorum.py", cwd=tree)
+    assert process.returncode == 2, process.stdout + process.stderr
+    assert "r=2 + w=2 is not over n=5" in process.stderr
 
 
 # --- the patches and the page ------------------------------------------------------------------------------
@@ -130,19 +131,21 @@ def test_small_quorums_are_refused_before_anything_is_done(tree):
 ALL = sorted(path.stem for path in PATCHES.glob("*.patch"))
 
 
-def test_every_patch_is_tried_here():
+def test_every_patch_is_covered_by_these_tests():
     assert set(ALL) == {*CONVICTED, "small_quorums"}
 
 
 @pytest.fixture(scope="module")
 def whole_tree(tmp_path_factory):
-    """For tests that leave it as it was."""
+    """Return a shared copy of the source tree. Tests must leave it unchanged."""
     return copy_of_the_tree(tmp_path_factory.mktemp("tree"))
 
 
 @pytest.mark.parametrize("name", ALL)
-def test_the_page_says_how_to_apply_a_patch_what_to_run_and_how_to_take_it_back(name, whole_tree):
-    (block,) = [one for one in exercises() if any(f"/{name}.patch" in line for line in one.lines)]
+def test_the_documented_commands_apply_and_revert_each_patch(name, whole_tree):
+    (block,) = [
+        exercise for exercise in exercises() if any(f"/{name}.patch" in line for line in exercise.lines)
+    ]
     apply_it, run, take_back = block.lines[:3]
     assert apply_it == f"patch -p1 < docs/exercises/{name}.patch"
     assert run.startswith(
@@ -158,7 +161,7 @@ def test_the_page_says_how_to_apply_a_patch_what_to_run_and_how_to_take_it_back(
         assert {path: path.read_bytes() for path in whole_tree.rglob("*.py")} == before
 
 
-def test_a_patch_for_another_tree_is_refused_aloud(tree):
+def test_a_patch_that_does_not_apply_raises_an_error(tree):
     changed = tree / "app" / "consistency" / "quorum.py"
     changed.write_text(changed.read_text(encoding="utf-8").replace("N, W, R = 5, 3, 3", "N, W, R = 5, 3, 4"))
     with pytest.raises(DoesNotApply, match=r"small_quorums\.patch: app/consistency/quorum\.py has 0 places"):
@@ -166,6 +169,6 @@ def test_a_patch_for_another_tree_is_refused_aloud(tree):
 
 
 def exercises():
-    """Those with a scene; the search with a seed is run in tests/lab/test_simulate.py."""
+    """Return the exercises' command blocks, except the seed search, which tests/lab/test_simulate.py runs."""
     found = [block for block in blocks(PAGE) if block.kind == "sh" and block.text.startswith("patch ")]
     return [block for block in found if "make simulate" not in block.text]

@@ -1,4 +1,4 @@
-"""Answers to the assignments, right ones and typical wrong ones."""
+"""This package tests the homework with correct solutions and typical wrong ones."""
 
 from homework.grading.pencil import check_functions
 from tests.homework import eventual_answers, pair_answers, quorum_answers, register_answers, tasks_answers
@@ -13,15 +13,17 @@ ANSWERS = {
 
 
 def handed_in(answer, folder):
+    """Write a solution to a file in this folder, and return the file's path."""
     file = folder / "eventual.py"
     file.write_text(answer, encoding="utf-8")
     return file
 
 
 def complaints(name, file):
-    """Of each function of the assignment, as the first step tells them; "" where it is right."""
+    """Return the first grading step's message for each function. A correct function has an empty one."""
     return [function.message for function in check_functions(name, file)]
 
 
 def first_complaint(name, file):
+    """Return the first non-empty message of ``complaints``, or an empty string."""
     return next(filter(None, complaints(name, file)), "")

@@ -1,14 +1,16 @@
-"""How a file of answers tells what is typically handed in."""
+"""This module parses the lists of typical mistakes in the files of answers."""
 
 
 def mistakes(right, told):
-    """What was thought -> the right answer but for one function, and a part of what is said of it.
+    """Return a mapping from each misconception to a wrong solution and a part of its expected feedback.
 
-    ``told`` has a line for each, ``# what was thought -> what is said``, and below it that function.
+    Args:
+        right: The source of a correct solution.
+        told: For each mistake, a line ``# misconception -> feedback`` followed by the wrong function.
     """
     found = {}
     for mistake in told.split("\n# ")[1:]:
         title, _, function = mistake.partition("\n")
-        thought, said = title.split(" -> ")
-        found[thought] = f"{right}\n{function}\n", said  # the later one of two functions counts
+        misconception, feedback = title.split(" -> ")
+        found[misconception] = f"{right}\n{function}\n", feedback  # the later definition wins
     return found

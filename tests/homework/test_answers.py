@@ -1,4 +1,4 @@
-"""A right answer gets full marks, and each typical wrong one hears what is wrong, in words of its own."""
+"""These tests check that correct solutions pass, and that each typical mistake gets its own feedback."""
 
 import ast
 import os
@@ -19,16 +19,18 @@ from tests.demos.playing import processes_of
 from tests.homework import ANSWERS, complaints, eventual_answers, first_complaint, handed_in
 
 ENDLESS = "a loop without a way out"
-MISTAKES = [(name, thought) for name, one in ANSWERS.items() for thought in one.WRONG if thought != ENDLESS]
+MISTAKES = [
+    (name, thought) for name, answers in ANSWERS.items() for thought in answers.WRONG if thought != ENDLESS
+]
 
 
 def test_every_assignment_has_a_right_answer_and_ten_wrong_ones():
     assert ANSWERS.keys() == {name for name in ASSIGNMENTS if file_of(name).parent == ROOT / "homework"}
-    assert all(len(one.WRONG) >= 10 for one in ANSWERS.values())
+    assert all(len(answers.WRONG) >= 10 for answers in ANSWERS.values())
 
 
 @pytest.mark.parametrize(("name", "thought"), MISTAKES)
-def test_a_typical_mistake_is_told_by_its_own_message(name, thought, tmp_path):
+def test_a_typical_mistake_gets_its_own_message(name, thought, tmp_path):
     wrong = ANSWERS[name].WRONG
     complaint = first_complaint(name, handed_in(wrong[thought][0], tmp_path))
     assert wrong[thought][1] in complaint
@@ -36,7 +38,7 @@ def test_a_typical_mistake_is_told_by_its_own_message(name, thought, tmp_path):
 
 
 @pytest.mark.parametrize("clock", ["time()", "monotonic_ns()", "datetime.now().timestamp()"])
-def test_every_clock_is_a_clients_own(clock, tmp_path):
+def test_reliance_on_a_client_clock_is_detected_for_every_clock(clock, tmp_path):
     answer, message = ANSWERS["register"].WRONG["the client's clock tells its age"]
     answer = answer.replace("import time,", "from time import *\nfrom datetime import datetime\nimport")
     answer = answer.replace("time.time()", clock)
@@ -52,41 +54,41 @@ def test_an_answer_may_look_at_values_and_return_an_equal_copy(tmp_path, monkeyp
     answer = handed_in(eventual_answers.CAUTIOUS, tmp_path)
     assert not any(complaints("eventual", answer))
     monkeypatch.setattr(eventual_in_place, "answer", loaded(answer))
-    held, offered = Copy(5, {"chunk_size": 9}), Copy(8)  # as ours offers it
+    held, offered = Copy(5, {"chunk_size": 9}), Copy(8)  # as the reference offers it
     assert eventual_in_place.newer(held, offered) is offered
     assert eventual_in_place.newer(held, Copy(4)) is held
 
 
 @pytest.mark.parametrize("name", ANSWERS)
-def test_constants_have_no_points(name, tmp_path):
-    given = ast.parse((ROOT / "homework" / f"{name}.py").read_text(encoding="utf-8")).body
-    asked = [one.name for one in given if isinstance(one, ast.FunctionDef)] or ["Register"]
+def test_functions_that_return_a_constant_never_pass(name, tmp_path):
+    statements = ast.parse((ROOT / "homework" / f"{name}.py").read_text(encoding="utf-8")).body
+    asked = [node.name for node in statements if isinstance(node, ast.FunctionDef)] or ["Register"]
     for constant in (None, True, False, 0, 5, "committed", "aborted", "acknowledge", "copy", "drop", "leave"):
         answer = "\n".join(f"def {function}(*given): return {constant!r}" for function in asked)
         assert all(complaints(name, handed_in(answer, tmp_path))), constant
 
 
 @pytest.mark.parametrize("name", ANSWERS)
-def test_no_import_of_an_assignment_leads_to_its_answer(name):
+def test_an_assignment_does_not_import_its_solution(name):
     """An editor's "go to definition" opens what is imported."""
-    given = ast.parse((ROOT / "homework" / f"{name}.py").read_text(encoding="utf-8")).body
-    imported = {one.module for one in given if isinstance(one, ast.ImportFrom)}
+    statements = ast.parse((ROOT / "homework" / f"{name}.py").read_text(encoding="utf-8")).body
+    imported = {node.module for node in statements if isinstance(node, ast.ImportFrom)}
     assert imported <= {"collections.abc", "typing", "app.consistency.engine.versions"}
 
 
 @pytest.mark.parametrize("name", ANSWERS)
-def test_the_file_as_it_is_given_is_not_written_yet(name):
+def test_the_unchanged_template_is_reported_as_not_written(name):
     assert " is not written yet: line " in first_complaint(name, ROOT / "homework" / f"{name}.py")
 
 
-def test_what_is_filled_in_in_a_clone_is_graded_by_the_installed_command_too(tmp_path, monkeypatch):
+def test_the_installed_command_grades_the_solution_in_a_clone(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "homework").mkdir()
     own = handed_in("filled in", tmp_path / "homework").relative_to(tmp_path)
     assert own_copy(tmp_path / "installed" / own) == own
 
 
-def test_an_answer_without_an_end_is_ended(tmp_path, monkeypatch):
+def test_an_endless_loop_is_stopped(tmp_path, monkeypatch):
     monkeypatch.setattr("homework.grading.grader.LOOP_S", 2.0)
     answer, message = eventual_answers.WRONG[ENDLESS]
     newer, publish = with_a_pencil("eventual", handed_in(answer, tmp_path))
@@ -94,7 +96,7 @@ def test_an_answer_without_an_end_is_ended(tmp_path, monkeypatch):
     assert message in publish
 
 
-def test_an_answer_that_waits_is_no_loop(tmp_path, monkeypatch):
+def test_a_sleeping_answer_is_reported_as_a_timeout(tmp_path, monkeypatch):
     monkeypatch.setattr("homework.grading.grader.CASES_S", 1.0)
     file = handed_in("import time\ntime.sleep(600)\n", tmp_path)
     assert {"no answer after 1 s: does it wait, or go on for ever?"} == set(with_a_pencil("eventual", file))
@@ -117,13 +119,13 @@ def test_an_answer_that_waits_is_no_loop(tmp_path, monkeypatch):
         ("raise ValueError('x' * (1 << 24))", "line 1 raised ValueError: xxx"),
     ],
 )
-def test_what_an_answer_takes_has_an_end_and_what_is_harmless_passes(begins, said, tmp_path):
+def test_resource_limits_stop_bad_answers_and_let_harmless_ones_pass(begins, said, tmp_path):
     for complaint in with_a_pencil("eventual", handed_in(f"{begins}\n{eventual_answers.RIGHT}", tmp_path)):
         assert said in complaint if said else not complaint
         assert len(complaint) < 10_000
 
 
-def test_nothing_that_an_answer_has_started_stays(tmp_path):
+def test_no_process_started_by_an_answer_survives(tmp_path):
     begins = "import os, threading, time\nif not os.fork(): time.sleep(600)\n"
     begins += "threading.Thread(target=time.sleep, args=[600]).start()\n"
     answer = handed_in(begins + eventual_answers.RIGHT, tmp_path)
@@ -133,26 +135,28 @@ def test_nothing_that_an_answer_has_started_stays(tmp_path):
 
 
 @pytest.mark.parametrize("where", ["homework.mine", ".mine", "mine"])
-def test_an_answer_finds_what_stands_beside_it_in_every_step(where, tmp_path):
+def test_an_answer_can_import_a_sibling_module_in_every_step(where, tmp_path):
     (tmp_path / "mine.py").write_text(eventual_answers.RIGHT, encoding="utf-8")
-    answer, den = handed_in(f"from {where} import newer, publish", tmp_path), tmp_path / "den"
-    hand_in("eventual", answer, den)
-    assert not any(with_a_pencil("eventual", answer, den))
-    put_in_place("eventual", den)
-    done = python("-c", "from app.consistency import eventual; print(eventual.publish.__module__)", cwd=den)
-    assert done.stdout == "homework.grading.eventual_in_place\n", done.stderr
+    answer, workdir = handed_in(f"from {where} import newer, publish", tmp_path), tmp_path / "den"
+    hand_in("eventual", answer, workdir)
+    assert not any(with_a_pencil("eventual", answer, workdir))
+    put_in_place("eventual", workdir)
+    process = python(
+        "-c", "from app.consistency import eventual; print(eventual.publish.__module__)", cwd=workdir
+    )
+    assert process.stdout == "homework.grading.eventual_in_place\n", process.stderr
 
 
-def test_clients_share_no_memory_in_a_second_file_either(tmp_path):
+def test_clients_cannot_share_memory_through_a_second_module(tmp_path):
     (tmp_path / "mine.py").write_text("value = [None]", encoding="utf-8")
     answer = "from mine import value\nclass Register:\n    def __init__(self, replicas): pass\n"
     answer += "    def write(self, new): value[0] = new\n    def read(self): return value[0]\n"
     hand_in("register", handed_in(answer, tmp_path), tmp_path / "den")
-    (said,) = with_a_pencil("register", tmp_path / "eventual.py", tmp_path / "den")
-    assert "in her memory only" in said
+    (feedback,) = with_a_pencil("register", tmp_path / "eventual.py", tmp_path / "den")
+    assert "in her memory only" in feedback
 
 
-def test_a_missing_function_is_missed_in_the_students_own_file(tmp_path):
+def test_a_missing_attribute_or_class_is_named_in_the_feedback(tmp_path):
     file = handed_in("def newer(held, offered): return held.zxid", tmp_path)
     assert "'Copy' object has no attribute 'zxid'" in first_complaint("eventual", file)
     assert first_complaint("register", file) == "eventual.py has no Register: the assignment asks for it"
@@ -160,7 +164,7 @@ def test_a_missing_function_is_missed_in_the_students_own_file(tmp_path):
 
 @pytest.mark.whole
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_a_signal_ends_it_quietly_with_all_that_it_has_started(number, tmp_path):
+def test_a_signal_stops_the_grader_quietly_with_all_its_children(number, tmp_path):
     answer = handed_in(eventual_answers.RIGHT, tmp_path)
     with subprocess.Popen(
         [sys.executable, "-m", "homework", "eventual", str(answer), "--simulated"],
@@ -169,35 +173,35 @@ def test_a_signal_ends_it_quietly_with_all_that_it_has_started(number, tmp_path)
     ) as grading:  # fmt: skip
         until(lambda: len(processes_of(str(tmp_path))) >= 3, lambda: processes_of(str(tmp_path)))
         grading.send_signal(number)
-        said, complaint = grading.communicate(timeout=100)
-    assert (grading.returncode, complaint) == (130, "")
-    assert said.endswith(" ... \n")
+        stdout, stderr = grading.communicate(timeout=100)
+    assert (grading.returncode, stderr) == (130, "")
+    assert stdout.endswith(" ... \n")
     until(lambda: not processes_of(str(tmp_path)), lambda: processes_of(str(tmp_path)))
     assert list(tmp_path.iterdir()) == [answer]
 
 
-def test_what_cannot_be_read_is_told_with_its_line(tmp_path):
+def test_syntax_and_encoding_errors_are_reported(tmp_path):
     assert "eventual.py, line 2" in first_complaint("eventual", handed_in("\ndef newer(:\n", tmp_path))
     by_powershell = tmp_path / "eventual.py"
     by_powershell.write_text("x = 1\n", encoding="utf-16")
     assert first_complaint("eventual", by_powershell) == "eventual.py is no text in UTF-8: save it as one"
 
 
-def test_the_page_of_the_own_protocol_begins_with_an_answer_that_hears_its_first_question(tmp_path):
+def test_the_documented_starter_register_gets_the_documented_feedback(tmp_path):
     page = (ROOT / "docs" / "homework.md").read_text(encoding="utf-8")
     listing = page.partition("```python\n")[2].partition("```")[0]
     first_question = page.partition("ask yourself |\n|---|---|\n| `")[2].partition("`")[0]
     assert first_question in first_complaint("register", handed_in(listing, tmp_path))
 
 
-def test_a_protocols_round_trips_are_counted_beside_ours(tmp_path):
+def test_round_trips_are_compared_with_the_reference(tmp_path):
     answer = handed_in(ANSWERS["register"].RIGHT, tmp_path)
     assert in_round_trips(answer, ROOT) == "round trips: a write 2 (ours 2), a read 1 (ours 1)"
 
 
-def test_a_demo_that_breaks_off_says_in_which_act(tmp_path, monkeypatch):
-    said = "Act 1: one\nAct 2: two writers\n  ada writes\nVERDICT in doubt: too few\n  hard in doubt\n"
-    monkeypatch.setattr(answer_trial, "apart", lambda *words, **_: (4, said))
+def test_an_inconclusive_demo_is_reported_with_its_last_act(tmp_path, monkeypatch):
+    output = "Act 1: one\nAct 2: two writers\n  ada writes\nVERDICT in doubt: too few\n  hard in doubt\n"
+    monkeypatch.setattr(answer_trial, "apart", lambda *words, **_: (4, output))
     assert (
         answer_trial.run_demo("register", tmp_path).failure == "Act 2: two writers: VERDICT in doubt: too few"
     )

@@ -145,7 +145,7 @@ def test_missing_docker_names_the_alternative(missing, monkeypatch, capsys):
     assert "--no-container" in capsys.readouterr().err
 
 
-def test_the_image_is_to_be_built_on_the_engine_that_grades(monkeypatch):
+def test_the_build_hint_switches_away_from_minikubes_docker(monkeypatch):
     monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
     engine = MagicMock(**{"images.get.side_effect": ImageNotFound("none")})
     with pytest.raises(UnavailableError, match=rf'eval ..minikube docker-env -u.; docker build .*"{ROOT}"'):
@@ -169,14 +169,14 @@ def test_a_spreadsheet_does_not_compute_or_convert_the_table():
 
 def test_a_read_only_installation_gives_copies_that_can_be_written(tmp_path, monkeypatch):
     shared, answer = copy_of_the_tree(tmp_path / "shared", PARTS), handed_in(RIGHT, tmp_path)
-    for one in (answer, *shared.rglob("*")):
-        one.chmod(0o555)
+    for entry in (answer, *shared.rglob("*")):
+        entry.chmod(0o555)
     monkeypatch.setattr(mutants, "TOP", shared)
     hand_in("eventual", answer, tmp_path / "den")
-    assert all(one.stat().st_mode & 0o200 for one in (tmp_path / "den").rglob("*"))
+    assert all(entry.stat().st_mode & 0o200 for entry in (tmp_path / "den").rglob("*"))
 
 
-def test_a_picture_goes_elsewhere_where_its_folder_cannot_be_written(tmp_path, monkeypatch):
+def test_a_timeline_is_saved_elsewhere_if_its_folder_is_unwritable(tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     picture = answer_trial._copied(handed_in("drawn", tmp_path), tmp_path / "none" / "picture.html")
     assert (picture.name, picture.read_text(encoding="utf-8")) == ("picture.html", "drawn")

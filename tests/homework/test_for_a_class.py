@@ -1,4 +1,4 @@
-"""What an instructor has: a handout, workflows, secret seeds, and a hint at answers that are alike."""
+"""These tests cover the instructor's tools: handouts, GitHub workflows and secret seeds."""
 
 import ast
 import re
@@ -26,10 +26,10 @@ for (const file of process.argv.slice(2)) {{
 
 
 def solving(name):
-    """The lines that tell how: of our functions, what is longer than a name."""
+    """Return the first line of each statement in the reference functions of an assignment."""
     code = (ROOT / row_of(name).ours).read_text(encoding="utf-8")
     asked = row_of(name).functions.split(", ")
-    bodies = [one.body[1:] for one in ast.parse(code).body if getattr(one, "name", "") in asked]
+    bodies = [node.body[1:] for node in ast.parse(code).body if getattr(node, "name", "") in asked]
     return [ast.get_source_segment(code, line).splitlines()[0] for line in chain(*bodies)]
 
 
@@ -40,7 +40,7 @@ def handout(tmp_path_factory):
     return folder
 
 
-def test_a_search_for_what_solves_it_finds_nothing(handout):
+def test_a_handout_contains_no_line_of_the_solution(handout):
     texts = [
         file.read_text("utf-8") for file in handout.rglob("*.*") if file.suffix in (".py", ".md", ".patch")
     ]
@@ -103,7 +103,7 @@ def test_a_handouts_docs_do_not_link_to_a_removed_heading(handout):
     assert "README.md#" not in (handout / "docs" / "kubernetes.md").read_text("utf-8")
 
 
-def test_no_link_of_a_handout_leads_nowhere(handout):
+def test_a_handout_has_no_broken_links(handout):
     for page in handout.rglob("*.md"):
         for link in re.findall(r"\]\(([^)#\s:]+)[)#]", page.read_text("utf-8")):
             assert (page.parent / link).exists(), (page, link)
@@ -113,8 +113,8 @@ def test_no_link_of_a_handout_leads_nowhere(handout):
 def test_in_a_handout_an_answer_goes_from_nothing_to_full_marks(handout):
     assert python("-m", "homework", "quorum", cwd=handout).stdout.endswith("SCORE 0 of 100\n")
     (handout / "homework" / "quorum.py").write_text(quorum_answers.RIGHT, encoding="utf-8")
-    said = python("-m", "homework", "quorum", cwd=handout).stdout
-    assert said.endswith("SCORE 100 of 100: every promise held\n"), said
+    output = python("-m", "homework", "quorum", cwd=handout).stdout
+    assert output.endswith("SCORE 100 of 100: every promise held\n"), output
 
 
 def test_an_assignment_that_is_filled_in_is_not_handed_out(tmp_path, monkeypatch, capsys):
@@ -142,7 +142,7 @@ def needs_write_back(answers, w):
 
 
 @pytest.mark.whole
-def test_the_workflows_are_what_github_takes(tmp_path):
+def test_the_workflows_pass_actionlint(tmp_path):
     if not shutil.which("npm"):
         missing("actionlint comes by npm")
     install = ["npm", "install", "--silent", "--ignore-scripts", "--prefix", tmp_path, "actionlint@2.0.6"]

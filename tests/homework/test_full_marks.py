@@ -1,4 +1,4 @@
-"""An answer graded as a student has it graded: to the end, and without a server."""
+"""These tests grade solutions as a student does: through all steps, and without a server."""
 
 import pytest
 
@@ -11,20 +11,21 @@ pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
 
 
 def graded(name, answer, folder):
+    """Run the homework command on a solution, and return the completed process."""
     environ = {"PYTHONPATH": str(ROOT), "PATH": "/usr/bin:/bin"}
     return python("-m", "homework", name, handed_in(answer, folder), cwd=folder, env=environ, timeout=580)
 
 
 @pytest.mark.parametrize("name", ANSWERS)
 def test_a_right_answer_gets_full_marks_without_a_server(name, tmp_path):
-    done = graded(name, ANSWERS[name].RIGHT, tmp_path)
-    assert done.stdout.splitlines()[-1].startswith("SCORE 100 of 100"), done.stdout + done.stderr
-    assert done.returncode == 0
+    process = graded(name, ANSWERS[name].RIGHT, tmp_path)
+    assert process.stdout.splitlines()[-1].startswith("SCORE 100 of 100"), process.stdout + process.stderr
+    assert process.returncode == 0
 
 
-def test_a_read_that_always_writes_back_keeps_the_points_of_the_simulation_and_the_demo(tmp_path):
-    done = graded("quorum", ANSWERS["quorum"].WRONG["better safe"][0], tmp_path)
-    assert done.stdout.splitlines()[-1] == "SCORE 96 of 100", done.stdout + done.stderr
+def test_an_unneeded_write_back_keeps_the_simulation_and_demo_points(tmp_path):
+    process = graded("quorum", ANSWERS["quorum"].WRONG["better safe"][0], tmp_path)
+    assert process.stdout.splitlines()[-1] == "SCORE 96 of 100", process.stdout + process.stderr
 
 
 @pytest.mark.parametrize(
@@ -32,14 +33,14 @@ def test_a_read_that_always_writes_back_keeps_the_points_of_the_simulation_and_t
     [("eventual", eventual_answers.SWALLOWS), ("register", register_answers.BY_NUMBER_ALONE)],
     ids=["eventual", "register"],
 )
-def test_what_breaks_only_under_faults_is_convicted_by_the_simulation_with_a_picture(name, answer, tmp_path):
-    done = graded(name, answer, tmp_path)
-    assert done.stdout.splitlines()[-1] == "SCORE 50 of 100", done.stdout + done.stderr
-    assert done.returncode == 1
+def test_the_simulation_finds_fault_only_bugs_and_draws_a_timeline(name, answer, tmp_path):
+    process = graded(name, answer, tmp_path)
+    assert process.stdout.splitlines()[-1] == "SCORE 50 of 100", process.stdout + process.stderr
+    assert process.returncode == 1
     assert (tmp_path / "homework-results.html").exists()
 
 
-def test_a_late_result_that_counts_is_convicted_by_the_simulation_and_by_the_demo(tmp_path):
+def test_accepting_a_late_result_fails_the_simulation_and_the_demo(tmp_path):
     answer, _ = tasks_answers.WRONG["I have the lock"]
     hand_in("tasks", handed_in(answer, tmp_path), tmp_path / "den")
     put_in_place("tasks", tmp_path / "den")

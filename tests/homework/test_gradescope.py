@@ -1,4 +1,4 @@
-"""What Gradescope runs, and what it reads, by its specification: see homework/grading/gradescope.py."""
+"""These tests check the Gradescope archive and results. See homework/grading/gradescope.py for the format."""
 
 import subprocess
 import zipfile
@@ -12,7 +12,7 @@ from tests.homework import ANSWERS
 TEST = {"name", "status", "score", "max_score", "output"}
 
 
-def test_the_archive_has_its_scripts_at_the_top_and_no_answer_beside_them(tmp_path):
+def test_the_archive_has_valid_executable_scripts_at_its_top_level(tmp_path):
     assert main(["autograder", "gradescope", "quorum", str(tmp_path / "quorum.zip")]) == 0
 
     with zipfile.ZipFile(tmp_path / "quorum.zip") as archive:
@@ -27,19 +27,19 @@ def test_the_archive_has_its_scripts_at_the_top_and_no_answer_beside_them(tmp_pa
 @pytest.mark.whole
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("score", [100, 37, 0])
-def test_each_function_is_a_test_and_the_score_is_that_at_home(score, tmp_path):
+def test_each_function_is_a_test_and_the_score_matches_local_grading(score, tmp_path):
     answers = {100: ANSWERS["quorum"].RIGHT, 37: ANSWERS["quorum"].WRONG["a read only reads"][0]}
     if score:
         (tmp_path / "quorum.py").write_text(answers[score], encoding="utf-8")
 
-    found = results("quorum", tmp_path)
+    report = results("quorum", tmp_path)
 
-    assert found["score"] == score
+    assert report["score"] == score
     if not score:
-        assert found["output"] == "there is no quorum.py"
+        assert report["output"] == "there is no quorum.py"
         return
-    assert [one["name"] for one in found["tests"]][:2] == ["newest", "next_version"]
-    assert sum(one["max_score"] for one in found["tests"]) == 100
-    for one in found["tests"]:
-        assert one.keys() == TEST
-        assert one["status"] == ("passed" if one["score"] else "failed")
+    assert [test["name"] for test in report["tests"]][:2] == ["newest", "next_version"]
+    assert sum(test["max_score"] for test in report["tests"]) == 100
+    for test in report["tests"]:
+        assert test.keys() == TEST
+        assert test["status"] == ("passed" if test["score"] else "failed")

@@ -1,4 +1,7 @@
-"""What each release has stored, and what was written against it. ``python -m tests.released`` adds one."""
+"""This package tests compatibility with the data and programs of earlier releases.
+
+``python -m tests.released`` records another release.
+"""
 
 import base64
 import json
@@ -11,20 +14,22 @@ RELEASES = sorted(path.parent.name for path in HERE.glob("*/store.json"))
 
 
 def recorded(release):
+    """Return the recording of a release."""
     return json.loads((HERE / release / "store.json").read_text(encoding="utf-8"))
 
 
 def job_in(program):
-    """What its file has to be called; None: this is no job."""
+    """Return the module name of the job that a program defines, or None if it defines no job."""
     found = _JOB.search(program)
     return found and found[1].lower()
 
 
 def text_of(data):
-    """Text as it is, all else in base64 behind a mark."""
+    """Encode bytes for JSON: text stays as it is, and other data becomes a NUL followed by base64."""
     text = data.decode(errors="replace")
     return text if text.encode() == data and "\0" not in text else f"\0{base64.b64encode(data).decode()}"
 
 
 def bytes_of(text):
+    """Decode the result of ``text_of``."""
     return base64.b64decode(text[1:]) if text.startswith("\0") else text.encode()

@@ -32,7 +32,7 @@ from tests.conftest import ROOT
 from tests.released import HERE, job_in, text_of
 from tests.worker.conftest import Cluster
 
-# As a student calls the notes' functions: on a client.
+# These are calls of the course notes' functions on a client, as a student makes them.
 BY_HAND = """
 from app.consistency.eventual import publish
 from demo_easy_eventual import master_push_update
@@ -57,7 +57,7 @@ import json
 from tests.homework import ANSWERS
 print(json.dumps({f"homework/{name}.py": one.RIGHT for name, one in ANSWERS.items()}))
 """
-# Of an unfinished job: what is there already, and what isn't yet.
+# For each stage of an unfinished job: a znode that exists already, and one that does not exist yet.
 CAUGHT = {
     "stored": (paths.outcome, paths.plan),
     "planned": (paths.plan, lambda job_id: paths.done(job_id, "histograms", 0)),
@@ -77,29 +77,30 @@ def picture(seed, *shape):
 
 
 def main():
-    """On a ZooKeeper of its own: it starts itself again with one."""
+    """Record a release. The program first restarts itself under a new ZooKeeper server."""
     parser = argparse.ArgumentParser(prog="python -m tests.released", description=__doc__)
     parser.add_argument("version", help="the folder's name, such as 12.0")
     parser.add_argument("commit")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
-    given = parser.parse_args()
-    if not given.inside:
+    options = parser.parse_args()
+    if not options.inside:
         again = [sys.executable, "-m", "tests.released", "--inside", *sys.argv[1:]]
-        os.environ.pop("ZK_HOSTS", None)  # nobody's servers but new ones
+        os.environ.pop("ZK_HOSTS", None)  # never use existing servers
         return subprocess.call([sys.executable, "-m", "lab", "run", "--servers", "1", "--", *again])
-    with GuardedDirectory() as den, tempfile.TemporaryDirectory() as code:
+    with GuardedDirectory() as directory, tempfile.TemporaryDirectory() as code:
         archive = subprocess.run(
-            ["git", "archive", given.commit], cwd=ROOT, stdout=subprocess.PIPE, check=True, timeout=60
+            ["git", "archive", options.commit], cwd=ROOT, stdout=subprocess.PIPE, check=True, timeout=60
         )
         subprocess.run(["tar", "-x", "-C", code], input=archive.stdout, check=True, timeout=60)
-        store = recorded(Path(code), os.environ["ZK_HOSTS"], den)
-    folder = HERE / given.version
+        store = recorded(Path(code), os.environ["ZK_HOSTS"], directory)
+    folder = HERE / options.version
     folder.mkdir(exist_ok=True)
     folder.joinpath("store.json").write_text(json.dumps(store, separators=(",", ":")) + "\n")
     return 0
 
 
 def recorded(code, hosts, den):
+    """Run the release's workers, and return their data with the release's programs and histories."""
     programs = taught(code)
     job = job_in(programs["job.py"])
     code.joinpath("app", "jobs", f"{job}.py").write_text(programs["job.py"])
@@ -113,7 +114,7 @@ def recorded(code, hosts, den):
 
 
 def taught(code):
-    """The programs that its docs have, and that its homework asks for."""
+    """Return the release's jobs, demos, documented examples and homework solutions, by file name."""
     pages = "".join(page.read_text() for page in sorted(code.glob("docs/*.md")))
     (job,) = [block for block in re.findall(r"```python\n(.*?)```", pages, re.S) if job_in(block)]
     jobs = {f"jobs/{file.name}": file.read_text() for file in sorted(code.glob("app/jobs/*.py"))}
@@ -129,7 +130,7 @@ def taught(code):
 
 
 def histories(code):
-    """Of a few operations, by the verdict on them."""
+    """Return two short histories from the release's quorum demo, keyed by verdict."""
     few = ("--operations", "4", "--faults", "none", "--history", "-")
     return {
         verdict: ran(code, "demo_hard_quorum.py", "--protocol", protocol, *few)
@@ -138,14 +139,16 @@ def histories(code):
 
 
 def ran(code, *arguments):
-    """What a program of the release says."""
+    """Run a Python program of the release, and return its standard output."""
     command = [sys.executable, *arguments]
-    done = subprocess.run(command, cwd=code, capture_output=True, text=True, timeout=300, check=False)
-    assert done.returncode in (0, 1), done.stderr
-    return done.stdout
+    process = subprocess.run(command, cwd=code, capture_output=True, text=True, timeout=300, check=False)
+    assert process.returncode in (0, 1), process.stderr
+    return process.stdout
 
 
 class Recorder:
+    """A recorder submits jobs to a release's workers and takes snapshots of their znodes and files."""
+
     def __init__(self, cluster, folder):
         self.cluster, self.folder = cluster, folder
         self.client = KazooClient(cluster.hosts)
@@ -158,7 +161,7 @@ class Recorder:
         self.done("b.txt", text.encode(), job="wordcount")
         self.done("c.png", picture(2, 10, 16, 3))
         self.done("d.txt", text.encode(), job=job)
-        time.sleep(3)  # what is to be cleaned up is
+        time.sleep(3)  # let the workers finish their cleanup
         store = self.snapshot()
         for moment, between in CAUGHT.items():
             for part, found in self.caught(moment, *between).items():
@@ -171,11 +174,11 @@ class Recorder:
 
     def tell(self, name, data, job, key, job_id, state):
         result = self.cluster.result(job_id)
-        told = {"name": name, "job": job, "key": key, "state": state, "answer": self.cluster.job(job_id)}
-        self.jobs.append(told | {"data": text_of(data), "result": text_of(result)})
+        record = {"name": name, "job": job, "key": key, "state": state, "answer": self.cluster.job(job_id)}
+        self.jobs.append(record | {"data": text_of(data), "result": text_of(result)})
 
     def caught(self, moment, there, not_yet):
-        """Of a job that was seen between these two: what is stored of it at that moment."""
+        """Return a snapshot of a job taken when the znode ``there`` exists and ``not_yet`` does not."""
         for number in range(TRIES):
             data, key = picture((number, len(moment)), 16, 24), str(uuid.uuid4())
             name = f"{moment}.png"
@@ -192,7 +195,7 @@ class Recorder:
 
     @contextmanager
     def stopped_when(self, path):
-        """All workers stand still, from the moment when this znode is there."""
+        """Wait until this znode exists, then pause all workers for the duration of the block."""
         deadline = time.monotonic() + 60
         while self.client.exists(path) is None:
             assert time.monotonic() < deadline, path
@@ -205,7 +208,7 @@ class Recorder:
                 worker.send(signal.SIGCONT)
 
     def snapshot(self, of=""):
-        """Everything that is stored, or what is of one job. What goes with a session is none of it."""
+        """Return the persistent znodes and the files: all of them, or those whose path contains ``of``."""
         files = [path for part in ("shared", "backups") for path in (self.folder / part).rglob("*")]
         return {
             "znodes": {path: node for path, node in self.znodes("/") if of in path},

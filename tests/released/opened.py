@@ -1,6 +1,6 @@
-"""What an earlier release has stored, under today's workers; on simulated servers, so that it takes seconds.
+"""This module runs the current workers on an earlier release's data, on simulated servers for speed.
 
-``python -m tests.released.opened "store 10.0"`` tells what they make of it.
+``python -m tests.released.opened "store 10.0"`` prints the results.
 """
 
 import tempfile
@@ -24,7 +24,7 @@ PATIENCE_S = 60
 
 
 def store(release, folder):
-    """What is listed at first; then of each job what a retry is told, its state and its result."""
+    """Load a release's data, retry each upload, and return the initial job list and each job's outcome."""
     found, root, stage = recorded(release), Path(folder) / release, SimulatedStage(Script("worker", 1))
     add_job(found["programs"]["job.py"], root / "own jobs")
     for name, data in found["files"].items():
@@ -59,15 +59,15 @@ def add_job(program, folder):
 
 
 def _node(path, data, version, ctime_ms, znodes):
-    """As it was stored; and so many children were made below it that no name comes again."""
+    """Rebuild a recorded znode, with a sequence counter high enough that no child's name repeats."""
     root = path.rstrip("/") + "/"
-    below = frozenset(one.removeprefix(root) for one in znodes if one.startswith(root) and one != root)
-    children = frozenset(one for one in below if one and "/" not in one)
+    below = frozenset(name.removeprefix(root) for name in znodes if name.startswith(root) and name != root)
+    children = frozenset(name for name in below if name and "/" not in name)
     return Node(bytes_of(data), 1, 1, 1, ctime_ms, ctime_ms, version, made=1_000, children=children)
 
 
 def asked(cluster, method, path, **more):
-    """The master's answer, as soon as there is one."""
+    """Repeat a request until the master gives a definite response, and return that response."""
     answers = []
 
     def look():
@@ -80,8 +80,8 @@ def asked(cluster, method, path, **more):
 
 def _became(cluster, job):
     sent = {"file": (job["name"], bytes_of(job["data"]), job["job"])}
-    told = asked(cluster, "POST", "/upload", headers={"Idempotency-Key": job["key"]}, **sent).json
-    ask = partial(asked, cluster, "GET", f"/jobs/{told['job_id']}")
+    receipt = asked(cluster, "POST", "/upload", headers={"Idempotency-Key": job["key"]}, **sent).json
+    ask = partial(asked, cluster, "GET", f"/jobs/{receipt['job_id']}")
     until(lambda: ask().json["state"] in ("done", "failed"), PATIENCE_S, 1.0)
     now = ask().json
     return now, text_of(asked(cluster, "GET", now["download"]).body if now["download"] else b"")

@@ -1,4 +1,4 @@
-"""What people stored and wrote with an earlier release, opened and run by today's code."""
+"""These tests check that the current code opens the data and runs the programs of earlier releases."""
 
 import importlib
 import io
@@ -19,7 +19,7 @@ from tests.released import RELEASES, bytes_of, job_in, opened, recorded
 from tests.unit.jobs.local import run
 from tests.unit.simulation.playing import scenes
 
-# Of release 10.0: the pair and the hosts of these demos are others today.
+# These demos of release 10.0 cannot run, because the pair and the hosts that they use have changed.
 GONE = [("10.0", "demo_hard_quorum.py"), ("10.0", "demo_medium_primary_backup.py")]
 
 FEW = ("--operations", "4", "--faults", "none")
@@ -29,14 +29,14 @@ EXTRA_OPTIONS = {("12.0", "demo_tasks.py"): ("--protocol", "full")}
 
 def programs(beginning):
     found = [(release, name) for release in RELEASES for name in recorded(release)["programs"]]
-    return [one for one in found if one[1].startswith(beginning) and one not in GONE]
+    return [program for program in found if program[1].startswith(beginning) and program not in GONE]
 
 
 @pytest.fixture(scope="module")
 def opened_stores():
-    """What today's workers make of each, by release."""
-    told = scenes(opened, *(f"store {release}" for release in RELEASES))
-    return dict(zip(RELEASES, told.values(), strict=True))
+    """Return, for each release, the results of running the current workers on its data."""
+    results = scenes(opened, *(f"store {release}" for release in RELEASES))
+    return dict(zip(RELEASES, results.values(), strict=True))
 
 
 def pixels(picture):
@@ -44,8 +44,8 @@ def pixels(picture):
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_its_store(release, opened_stores):
-    """Results as they were, unfinished jobs done, every retry finds its job, all of them in the list."""
+def test_an_earlier_releases_jobs_and_data_survive_an_upgrade(release, opened_stores):
+    """Results are unchanged, unfinished jobs finish, each retry finds its job, and all jobs are listed."""
     was, now = recorded(release), opened_stores[release]
     listed = [job["id"] for job in now["listed"]]
     ended = [job["answer"]["id"] for job in was["jobs"] if job["state"] == "done"]
@@ -54,9 +54,9 @@ def test_its_store(release, opened_stores):
     for job, (answer, result) in zip(was["jobs"], now["jobs"], strict=True):
         found, expected = bytes_of(result), bytes_of(job["result"])
         changed = {name for name, value in job["answer"].items() if answer[name] != value}
-        changed -= {"turn"}  # a place in the present master's line
+        changed -= {"turn"}  # a position in the current master's queue
         if job["state"] == "done":
-            assert changed <= ({"phases"} if release == "10.0" else set())  # its results don't name them
+            assert changed <= ({"phases"} if release == "10.0" else set())  # 10.0 stored no phase names
             assert found == expected, job["name"]
         else:  # another release may pack the same picture in another way
             assert changed <= {"seconds"}
@@ -66,29 +66,29 @@ def test_its_store(release, opened_stores):
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_its_docs_job(release, opened_stores):
+def test_an_earlier_releases_example_job_gives_the_same_result(release, opened_stores):
     (result,) = [job["result"] for job in recorded(release)["jobs"] if job["name"] == "d.txt"]
     assert opened_stores[release]["again"] == result
 
 
 @pytest.mark.parametrize(("release", "name"), programs("jobs/"))
-def test_a_copy_of_its_own_jobs(release, name, tmp_path, monkeypatch):
-    """As a student begins a job: it makes of a file what it made then."""
+def test_a_copy_of_an_earlier_built_in_job_gives_the_same_result(release, name, tmp_path, monkeypatch):
+    """Students begin a job of their own by copying a built-in one."""
     program, own = recorded(release)["programs"][name], f"copied_from_{release.replace('.', '_')}"
     was = next(job for job in recorded(release)["jobs"] if job["job"] == job_in(program))
     (tmp_path / f"{own}_{was['job']}.py").write_text(program, encoding="utf-8")
     (tmp_path / was["name"]).write_bytes(bytes_of(was["data"]))
     monkeypatch.setattr(jobs, "__path__", [*jobs.__path__, str(tmp_path)])
     job = jobs.find(f"{own}_{was['job']}")
-    done = run(job, tmp_path / was["name"], tmp_path / "out", 2)
-    with done.out.open("rb") as file:
-        job.preview(file, 100)  # as the page does
-    assert done.out.read_bytes() == bytes_of(was["result"])
+    finished = run(job, tmp_path / was["name"], tmp_path / "out", 2)
+    with finished.out.open("rb") as file:
+        job.preview(file, 100)  # as the web UI does
+    assert finished.out.read_bytes() == bytes_of(was["result"])
 
 
 @pytest.mark.parametrize(("verdict", "status"), [("held", 0), ("violated", 1)])
 @pytest.mark.parametrize("release", RELEASES)
-def test_its_histories(release, verdict, status, tmp_path, capsys):
+def test_an_earlier_releases_histories_keep_their_verdicts(release, verdict, status, tmp_path, capsys):
     history = tmp_path / "history.jsonl"
     history.write_text(recorded(release)["histories"][verdict], encoding="utf-8")
     assert check([str(history)]) == status
@@ -97,7 +97,7 @@ def test_its_histories(release, verdict, status, tmp_path, capsys):
 
 @pytest.fixture(scope="module")
 def played(tmp_path_factory):
-    """The status and the folder of each demo's run, by (release, name); all from one process that is warm."""
+    """Run the earlier demos, forked from one process, and return (status, folder) by (release, name)."""
     folders = {program: tmp_path_factory.mktemp("demo") for program in programs("demo_")}
     for (release, name), folder in folders.items():
         folder.joinpath("own").mkdir()
@@ -107,28 +107,28 @@ def played(tmp_path_factory):
         for (release, name), folder in folders.items()
     ]
     command = [sys.executable, "-W", "ignore", "-m", "tests.demos.simulating"]
-    done = subprocess.run(
+    process = subprocess.run(
         command, cwd=ROOT, input="\n".join(runs), stdout=subprocess.PIPE, text=True, timeout=200, check=True
     )
-    return dict(zip(folders, zip(done.stdout.split(), folders.values(), strict=True), strict=True))
+    return dict(zip(folders, zip(process.stdout.split(), folders.values(), strict=True), strict=True))
 
 
 @pytest.mark.parametrize(("release", "name"), programs("demo_"))
-def test_a_copy_of_its_demo(release, name, played):
+def test_an_earlier_releases_demo_still_runs(release, name, played):
     status, folder = played[release, name]
     assert status == "0", (folder / "err").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize(("release", "name"), GONE)
-def test_a_copy_that_other_acts_play_on_today_says_what_to_do(release, name, tmp_path):
+def test_an_incompatible_earlier_demo_names_the_remedy(release, name, tmp_path):
     (tmp_path / name).write_text(recorded(release)["programs"][name], encoding="utf-8")
-    done = python(tmp_path / name, "--simulated", env={**os.environ, "PYTHONPATH": str(ROOT)})
-    assert done.returncode == 2, "1 is a verdict"
-    assert "of release 10.0: copy today's" in done.stderr.splitlines()[-1]
+    process = python(tmp_path / name, "--simulated", env={**os.environ, "PYTHONPATH": str(ROOT)})
+    assert process.returncode == 2, "1 is a verdict"
+    assert "of release 10.0: copy today's" in process.stderr.splitlines()[-1]
 
 
 @pytest.mark.parametrize(("release", "name"), programs("homework/"))
-def test_an_answer_to_its_homework(release, name, tmp_path):
+def test_an_earlier_releases_homework_solution_still_passes(release, name, tmp_path):
     answer = tmp_path / "answer.py"
     answer.write_text(recorded(release)["programs"][name], encoding="utf-8")
     assert not any(complaints(name.removeprefix("homework/").removesuffix(".py"), answer))
@@ -146,12 +146,12 @@ def test_an_answer_to_its_homework(release, name, tmp_path):
         ("proof.bench.pictures", "proof.bench.picture_floor"),
         ("proof.bench.worker", "proof.bench.worker_speed"),
         *(
-            (f"app.consistency.{one}", f"app.consistency.engine.{one}")
-            for one in ("disk", "replicas", "transactions")
+            (f"app.consistency.{module}", f"app.consistency.engine.{module}")
+            for module in ("disk", "replicas", "transactions")
         ),
     ],
 )
-def test_a_module_that_has_moved_is_found_and_todays_name_is_told(name, today, capsys):
+def test_a_moved_module_imports_by_its_old_name_and_prints_the_new_one(name, today, capsys):
     sys.modules.pop(name, None)
     assert importlib.import_module(name) is importlib.import_module(today)
     assert capsys.readouterr().err == f"{name} is called {today} now\n"
