@@ -1,1 +1,4 @@
-"""The real image in the manifests' containers, on a private network; the faults are the engine's."""
+"""These tests run the real image as the manifests describe it, on a private Docker network.
+
+The Docker engine injects the faults.
+"""

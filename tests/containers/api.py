@@ -1,7 +1,7 @@
-"""A stand-in for the Kubernetes API, which has no place on a Docker network: it keeps the pods' labels.
+"""This module fakes the Kubernetes API, which a Docker network lacks. It stores the pods' labels.
 
-With TLS and a token, as in a cluster, so that the worker's own configuration is what is tried. It lets a pod
-do what k8s/rbac.yaml lets it do, and nothing else.
+It uses TLS and a token, as a cluster does, so the worker's real configuration is tested. It allows only
+what k8s/rbac.yaml allows.
 """
 
 import json
@@ -21,17 +21,17 @@ _VERBS = {"GET": "get", "PATCH": "patch", "PUT": "update", "DELETE": "delete", "
 
 
 class Api(ThreadingHTTPServer):
-    """Serves on ``address`` from now until :meth:`close`.
+    """A fake API server that listens on ``address`` until :meth:`close` is called.
 
     Args:
-        folder: for the service account's files: a token and a certificate.
-        kind: of its certificates, one of :data:`certificates.KINDS`.
+        folder: Where to write the service account's token and CA certificate.
+        kind: The kind of certificates, a key of :data:`certificates.KINDS`.
 
     Attributes:
-        labels: of each pod that has changed its own.
-        patches: (path, media type, body) of each that was allowed.
-        denied: requests that k8s/rbac.yaml doesn't allow.
-        allowed: what it does allow: (resource, verb).
+        labels: The labels of each pod that has changed its labels.
+        patches: The (path, media type, body) of each accepted request.
+        denied: The requests that were refused.
+        allowed: The (resource, verb) pairs that k8s/rbac.yaml allows.
     """
 
     def __init__(self, address, folder, kind="complete", address_in_certificate=None):
@@ -57,12 +57,12 @@ class Api(ThreadingHTTPServer):
 
     @property
     def environment(self):
-        """What Kubernetes tells every container of its API."""
+        """The variables that Kubernetes sets in every container to locate the API."""
         host, port = self.server_address[:2]
         return {"KUBERNETES_SERVICE_HOST": str(host), "KUBERNETES_SERVICE_PORT": str(port)}
 
     def with_role_master(self):
-        """The pods that master-service would lead to."""
+        """Return the names of the pods that master-service would select."""
         return {name for name, labels in self.labels.items() if labels.get("role") == "master"}
 
     def close(self):

@@ -1,4 +1,4 @@
-"""A CA and a server's certificate of it, as real clusters have them, by openssl."""
+"""This module uses openssl to create a CA and a server certificate like those of real clusters."""
 
 import subprocess
 
@@ -14,7 +14,10 @@ KINDS = {
 
 
 def make(folder, address, kind="complete"):
-    """(the CA's certificate, the server's, the server's key), valid for two days and this IP address."""
+    """Return the paths of a new CA certificate, server certificate and server key.
+
+    The server certificate is valid for two days and for the IP address ``address``.
+    """
     require_program("openssl")
     folder.mkdir(parents=True, exist_ok=True)
     usage, identifier = KINDS[kind]

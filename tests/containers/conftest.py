@@ -1,4 +1,7 @@
-"""Three ZooKeeper containers and five of the app's, as the manifests have them; whole before every test."""
+"""These fixtures run three ZooKeeper containers and five workers, as the manifests describe them.
+
+All faults are healed before each test.
+"""
 
 import contextlib
 import ipaddress
@@ -23,7 +26,7 @@ BUILD_S = 600
 
 
 class Classroom(Client):
-    """What ``kubectl apply -f k8s/`` makes, on Docker."""
+    """The Docker equivalent of what ``kubectl apply -f k8s/`` creates."""
 
     def __init__(self, engine, run, network, folder):
         super().__init__()
@@ -33,7 +36,7 @@ class Classroom(Client):
         network.reload()
         pool = network.attrs["IPAM"]["Config"][0]
         gateway = str(ipaddress.ip_network(pool["Subnet"])[1])
-        self._free = [str(one) for one in ipaddress.ip_network(pool["Subnet"]).hosts()]
+        self._free = [str(address) for address in ipaddress.ip_network(pool["Subnet"]).hosts()]
         self._free.remove(pool.get("Gateway", gateway))
         self.api = Api(pool.get("Gateway", gateway), folder)
         stateful = find(read(K8S / "zookeeper.yaml"), "StatefulSet")
@@ -57,37 +60,37 @@ class Classroom(Client):
         return Pod(self._engine, self._run, self._network, kind, name, self._free.pop(0))
 
     def add(self):
-        """A new pod of the Deployment, with a name that no other has had."""
+        """Start and return a new worker pod with a unique name."""
         worker = self._pod(self._worker, f"zk-app-{uuid.uuid4().hex[:5]}")
         self.workers.append(worker)
         return worker
 
     def remove(self, worker):
-        """`kubectl delete pod`: an orderly end, then it is gone. Its exit status."""
-        ended = worker.stop()
+        """Stop and delete a pod, like `kubectl delete pod`, and return its exit status."""
+        status = worker.stop()
         self.workers.remove(worker)
         worker.delete()
-        self.api.labels.pop(worker.name, None)  # with whatever its labels said last
+        self.api.labels.pop(worker.name, None)  # a deleted pod has no labels
         self._free.append(worker.address)
-        return ended
+        return status
 
-    # -- looking --
+    # -- inspection --
 
     @property
     def hosts(self):
         return ",".join(f"{server.address}:2181" for server in self.servers)
 
     def roles(self):
-        """Role by pod, as each says of itself."""
-        told = {worker.name: worker.get("/readyz") for worker in self.workers}
+        """Return the role that each ready pod reports, by pod name."""
+        responses = {worker.name: worker.get("/readyz") for worker in self.workers}
         return {
-            name: answer.json()["role"]
-            for name, answer in told.items()
-            if answer and answer.status_code == 200
+            name: response.json()["role"]
+            for name, response in responses.items()
+            if response and response.status_code == 200
         }
 
     def who(self, role):
-        """Who has this role now; waits until somebody does."""
+        """Wait until a worker has this role, and return that worker."""
 
         def look():
             roles = self.roles()
@@ -99,10 +102,10 @@ class Classroom(Client):
         return self.who("master").url
 
     def leader(self):
-        """The ZooKeeper leader."""
+        """Wait until ZooKeeper has a leader, and return its pod."""
 
         def look():
-            return next((one for one in self.servers if b"Mode: leader" in self._srvr(one)), None)
+            return next((server for server in self.servers if b"Mode: leader" in self._srvr(server)), None)
 
         return until(look, lambda: [self._srvr(server) for server in self.servers])
 
@@ -114,13 +117,13 @@ class Classroom(Client):
         return server.container.exec_run(["timeout", "2", "bash", "-c", ask]).output
 
     def znodes(self, *roots):
-        """Every znode below these."""
+        """Return the paths of all znodes below the roots."""
         return znodes_below(self.hosts, *roots)
 
-    # -- whole again --
+    # -- recovery --
 
     def settle(self):
-        """Wait until all are ready as their probes have it, with one master, one backup, and five slots."""
+        """Wait until all pods are ready, with one master, one backup and five hosted slots."""
         for pod in [*self.servers, *self.workers]:
             until(pod.probed, pod.last_words)
         wanted = sorted(["master", "backup", *["worker"] * (len(self.workers) - 2)])
@@ -140,8 +143,9 @@ class Classroom(Client):
                 pod.delete()
 
 
-@pytest.fixture(scope="package")  # others' clients say nothing of who they are
+@pytest.fixture(scope="package")  # ZK_AUTH must not reach the clients of other tests
 def classroom_of_five(tmp_path_factory):
+    """Build the image and start the cluster that the tests of this package share."""
     need("docker")
     if sys.platform != "linux":
         pytest.skip("the containers' own addresses can be reached on Linux only")
@@ -149,7 +153,9 @@ def classroom_of_five(tmp_path_factory):
     folder = tmp_path_factory.mktemp("containers") / "serviceaccount"
     folder.mkdir()
     with ExitStack() as closing:
-        closing.enter_context(pytest.MonkeyPatch.context()).setenv("ZK_AUTH", ZK_AUTH)  # of our own clients
+        closing.enter_context(pytest.MonkeyPatch.context()).setenv(
+            "ZK_AUTH", ZK_AUTH
+        )  # for the tests' clients
         engine = docker_engine.connect()
         closing.callback(engine.close)
         engine.api.timeout = BUILD_S
@@ -165,6 +171,6 @@ def classroom_of_five(tmp_path_factory):
 
 @pytest.fixture
 def classroom(classroom_of_five):
-    """Everybody in order, whatever the last test did to them."""
+    """Return the shared cluster after healing the faults of the previous test."""
     classroom_of_five.mend()
     return classroom_of_five

@@ -1,4 +1,4 @@
-"""Uploads that are small to send, and as large to work on as any that are taken."""
+"""This module builds uploads that are cheap to send and as expensive to process as the limits allow."""
 
 import io
 import struct
@@ -10,7 +10,7 @@ from app.jobs.pictures.png import chunk
 
 
 def blank_png(side=10_000):
-    """16-bit grey: 200 kB, and 200 MB when it is decoded."""
+    """Return a 16-bit grey PNG of 200 kB that decodes to 200 MB."""
     packing = zlib.compressobj(9)
     row = b"\0" + bytes(2 * side)
     pixels = b"".join([packing.compress(row) for _ in range(side)]) + packing.flush()
@@ -19,14 +19,14 @@ def blank_png(side=10_000):
 
 
 def progressive_cmyk():
-    """A JPEG whose coefficients take twice as much as its pixels: 480 MB."""
+    """Return a JPEG that needs 480 MB to decode: its coefficients take twice as much as its pixels."""
     out = io.BytesIO()
     Image.new("CMYK", (8_000, 5_000), (10, 200, 30, 40)).save(out, "JPEG", progressive=True)
     return out.getvalue()
 
 
 def strips(count=1_000_000):
-    """A TIFF with a strip for each of its pixels."""
+    """Return a TIFF with one strip per pixel."""
     entries = [
         (256, 4, 1, 1), (257, 4, 1, count), (258, 3, 1, 8), (259, 3, 1, 1), (262, 3, 1, 1),
         (273, 4, count, 0), (277, 3, 1, 1), (278, 4, 1, 1), (279, 4, count, 0),
@@ -43,18 +43,18 @@ def strips(count=1_000_000):
 
 
 def different_words(size=24_000_000):
-    """Three times as many as are counted."""
+    """Return a text with three times as many distinct words as the word count accepts."""
     return b"".join(_words(size))
 
 
 def _words(size):
-    made = number = 0
-    while made < size:
-        line = " ".join(f"w{one:x}" for one in range(number, number + 20_000)).encode() + b"\n"
-        made, number = made + len(line), number + 20_000
+    length = number = 0
+    while length < size:
+        line = " ".join(f"w{index:x}" for index in range(number, number + 20_000)).encode() + b"\n"
+        length, number = length + len(line), number + 20_000
         yield line
 
 
 def many_marks():
-    """640 kB: to put one letter's marks into order takes the square of their number."""
+    """Return one letter with 640 kB of combining marks. Sorting the marks takes quadratic time."""
     return ("a" + "\u0301\u0316" * 160_000).encode()

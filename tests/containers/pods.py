@@ -1,7 +1,8 @@
-"""A pod as a container: what a manifest says, in the Docker SDK's words; nothing is copied from it.
+"""This module runs a pod as a Docker container, with options that it reads from the manifests.
 
-What Docker has no word for stands here in its stead: Services are network aliases, volumes are Docker's named
-ones, the downward API is filled in, and nobody restarts a container but the tests, as a kubelet would.
+Features that Docker lacks are emulated. Services become network aliases, volumes become named volumes, and
+the values of the downward API are filled in. There is no kubelet, so the tests restart containers
+themselves.
 """
 
 from dataclasses import dataclass
@@ -15,7 +16,7 @@ from tests.conftest import until
 from tests.k8s.manifests import Object, containers, mebibytes, pod
 
 NAMESPACE = "default"
-# All of tests/containers runs behind an access list; what runs without one, all other tests show.
+# All of tests/containers runs with a ZooKeeper ACL. The other tests cover running without one.
 ZK_AUTH = "app:of-the-containers"
 SECRETS = {"zk-auth": {"ZK_AUTH": ZK_AUTH}}
 
@@ -25,8 +26,8 @@ class Kind:
     """One workload of the manifests.
 
     Attributes:
-        aliases: names by which its Services lead to one of its pods.
-        extra: further keywords for the SDK, for what no manifest says.
+        aliases: The names under which its Services reach its pods.
+        extra: Further arguments for the Docker SDK that do not come from a manifest.
     """
 
     workload: Object
@@ -40,34 +41,35 @@ class Kind:
 
     @property
     def grace_s(self):
-        """How long an orderly end may take before it is a kill; Kubernetes' own is 30 s."""
+        """The time that a pod has to shut down before it is killed. Kubernetes defaults to 30 s."""
         return int(pod(self.workload).get("terminationGracePeriodSeconds", 30))
 
 
 class Pod:
-    """One pod of a kind, from its start to :meth:`delete`.
+    """One pod of a workload. It starts at once and exists until :meth:`delete` is called.
 
     Args:
-        run: a prefix for all that is made in the engine.
-        name: the pod's.
-        address: its own, also after it was cut off.
+        run: The prefix for the names of everything that is created in Docker.
+        address: The pod's IP address, which it keeps after a disconnection.
     """
 
     def __init__(self, engine, run, network, kind, name, address):
         self.name = name
         self.address = address
-        # One for all calls: each new one reads every certificate of this machine.
+        # Share one client, because each new client loads all CA certificates of the machine.
         self._http = httpx.Client(timeout=2, trust_env=False)
         self._engine = engine.api
         self._kind = kind
         self._network = network
         self._aliases = [name, *kind.aliases, f"{name}.{kind.workload['spec'].get('serviceName', 'pods')}"]
-        self._volumes = {one["name"]: self._volume(run, one) for one in _volumes(kind.workload)}
+        self._volumes = {
+            declared["name"]: self._volume(run, declared) for declared in _volumes(kind.workload)
+        }
         labels = docker_engine.labels_of(run)
         for volume in self._volumes.values():
-            engine.volumes.create(volume, labels=labels)  # one that is there is left as it is
-        for preparing in containers(kind.workload)[:-1]:
-            engine.containers.run(network_mode="none", remove=True, **self._options(preparing))
+            engine.volumes.create(volume, labels=labels)  # an existing volume is kept
+        for init_container in containers(kind.workload)[:-1]:
+            engine.containers.run(network_mode="none", remove=True, **self._options(init_container))
         endpoint = engine.api.create_endpoint_config(aliases=self._aliases, ipv4_address=address)
         self.container = engine.containers.create(
             name=f"{run}-{name}",
@@ -103,33 +105,33 @@ class Pod:
             "cap_add": security["capabilities"].get("add", []),
             "security_opt": ["no-new-privileges"],
             "volumes": {
-                self._volumes[one["name"]]: {"bind": one["mountPath"], "mode": "rw"}
-                for one in container["volumeMounts"]
+                self._volumes[mount["name"]]: {"bind": mount["mountPath"], "mode": "rw"}
+                for mount in container["volumeMounts"]
             },
             **limits,
         }
 
-    def _variable(self, one):
-        """A variable of the manifest; secrets and the downward API's are filled in."""
-        if "value" in one:
-            return one["name"], one["value"]
-        source = one["valueFrom"]
+    def _variable(self, variable):
+        """Return the name and value of a variable, resolving secrets and the downward API."""
+        if "value" in variable:
+            return variable["name"], variable["value"]
+        source = variable["valueFrom"]
         if "secretKeyRef" in source:
-            return one["name"], SECRETS[source["secretKeyRef"]["name"]][source["secretKeyRef"]["key"]]
+            return variable["name"], SECRETS[source["secretKeyRef"]["name"]][source["secretKeyRef"]["key"]]
         fields = {"metadata.name": self.name, "metadata.namespace": NAMESPACE, "status.podIP": self.address}
         fields["spec.nodeName"] = "minikube"
-        return one["name"], fields[source["fieldRef"]["fieldPath"]]
+        return variable["name"], fields[source["fieldRef"]["fieldPath"]]
 
-    # -- looking --
+    # -- inspection --
 
     def run(self, *command):
-        """As `kubectl exec`: its exit status, and what it said."""
+        """Run a command, like `kubectl exec`, and return its exit status and output."""
         started = self._engine.exec_create(self.container.id, list(command))["Id"]
-        said = self._engine.exec_start(started).decode()
-        return self.status_of(started), said
+        output = self._engine.exec_start(started).decode()
+        return self.status_of(started), output
 
     def status_of(self, started):
-        """The exit status of a command that has ended: the engine may hear of that after its last words."""
+        """Return the exit status of a finished command. Docker may learn it only after the output ends."""
         inspect = partial(self._engine.exec_inspect, started)
         until(lambda: inspect()["ExitCode"] is not None, inspect)
         return int(inspect()["ExitCode"])
@@ -139,12 +141,12 @@ class Pod:
         return self._url("http")
 
     def _url(self, port):
-        """Where a port is, by its number or name."""
-        (number,) = (one["containerPort"] for one in self._kind.main["ports"] if port in one.values())
+        """Return the URL of a port that is given by number or by name."""
+        (number,) = (entry["containerPort"] for entry in self._kind.main["ports"] if port in entry.values())
         return f"http://{self.address}:{number}"
 
     def probed(self):
-        """What the manifest's readiness probe says now."""
+        """Return whether the manifest's readiness probe succeeds."""
         probe = self._kind.main["readinessProbe"]
         if "exec" in probe:
             self.container.reload()
@@ -154,7 +156,7 @@ class Pod:
         return answer is not None and answer.status_code == 200
 
     def get(self, path, port="http"):
-        """What it answers; None if it doesn't."""
+        """Return the response to a GET request, or None if the pod does not answer."""
         try:
             return self._http.get(self._url(port) + path)
         except httpx.TransportError:
@@ -162,31 +164,32 @@ class Pod:
 
     @property
     def alive_url(self):
-        """What the manifest's liveness probe asks."""
+        """The URL of the manifest's liveness probe."""
         probe = self._kind.main["livenessProbe"]["httpGet"]
         return f"{self._url(probe['port'])}{probe['path']}"
 
     def killed_for_memory(self):
-        """How many of its processes the kernel has killed since it was made."""
+        """Return how many processes of this container the OOM killer has killed."""
         look = "cat /sys/fs/cgroup/memory.events /sys/fs/cgroup/memory/memory.oom_control 2>/dev/null"
         found = {}
-        for _ in range(10):  # what a command says is lost where it ends at once, now and then
-            said = self.container.exec_run(["sh", "-c", look]).output
-            found = dict(line.split() for line in said.decode().splitlines())
+        for _ in range(10):  # the output of a very short command is sometimes lost
+            output = self.container.exec_run(["sh", "-c", look]).output
+            found = dict(line.split() for line in output.decode().splitlines())
             if "oom_kill" in found:
                 break
         return int(found["oom_kill"])
 
     def last_words(self):
+        """Return the pod's name and the end of its log."""
         return f"{self.name}: {self.container.logs(tail=15).decode(errors='replace')}"
 
     def used_mb(self):
-        """Its memory as the kubelet counts it: the working set, without what the cache could give back."""
-        told = self.container.stats(stream=False)
-        stats = told["memory_stats"]
+        """Return the working set in MB, which excludes reclaimable cache, as the kubelet does."""
+        report = self.container.stats(stream=False)
+        stats = report["memory_stats"]
         return float(stats["usage"] - stats["stats"].get("inactive_file", 0)) / 1e6
 
-    # -- harm, and mending --
+    # -- faults and recovery --
 
     def kill(self):
         self.container.kill()
@@ -199,7 +202,7 @@ class Pod:
         self._network.disconnect(self.container)
 
     def mend(self):
-        """On the network, running, and not paused; as a kubelet would have it."""
+        """Resume, reconnect and restart the container, as far as necessary."""
         self.container.reload()
         if self.container.status == "running":
             self.container.kill(signal="SIGCONT")
@@ -210,7 +213,7 @@ class Pod:
             self.container.start()
 
     def stop(self):
-        """An orderly end, as before a deletion: its exit status."""
+        """Stop the container gracefully, as before a deletion, and return its exit status."""
         self.container.stop(timeout=self._kind.grace_s)
         return int(self.container.wait(timeout=20)["StatusCode"])
 
@@ -219,11 +222,11 @@ class Pod:
         self.container.start()
 
     def delete(self):
-        """Gone for good; a pod that comes in its stead has another name, and another disk."""
+        """Remove the container for good. A replacement pod has another name and another disk."""
         self._http.close()
         self.container.remove(v=True, force=True)
 
 
 def _volumes(workload):
     claims = workload["spec"].get("volumeClaimTemplates", [])
-    return [*pod(workload).get("volumes", []), *({"name": one["metadata"]["name"]} for one in claims)]
+    return [*pod(workload).get("volumes", []), *({"name": claim["metadata"]["name"]} for claim in claims)]

@@ -1,6 +1,7 @@
-"""Asks the given URLs again and again, until its standard input ends; prints the slowest answer of each.
+"""This script polls URLs until its standard input closes, then prints the slowest response time of each.
 
-In a process of its own, which nothing that a test does can hold up. Seconds, as JSON; infinite without a 200.
+It runs as a separate process so that the test cannot delay it. The output is JSON, in seconds. The time is
+infinite if any request did not return 200.
 """
 
 import json
@@ -22,10 +23,10 @@ def slowest(over, url):
         while not over.wait(_PAUSE_S):
             began = time.monotonic()
             try:
-                well = http.get(url).status_code == 200
+                succeeded = http.get(url).status_code == 200
             except httpx.TransportError:
-                well = False
-            worst = max(worst, time.monotonic() - began if well else float("inf"))
+                succeeded = False
+            worst = max(worst, time.monotonic() - began if succeeded else float("inf"))
     return worst
 
 

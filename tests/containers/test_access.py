@@ -1,4 +1,4 @@
-"""ZooKeeper behind ``ZK_AUTH``: who doesn't know it changes nothing, and reads the names at the top."""
+"""These tests check that a client without ``ZK_AUTH`` can read only top-level names and change nothing."""
 
 from contextlib import suppress
 
@@ -13,7 +13,7 @@ from tests.worker.conftest import as_file, noise
 pytestmark = [pytest.mark.whole, pytest.mark.docker, pytest.mark.timeout(300, func_only=True)]
 
 
-def test_a_stranger_reads_and_changes_nothing(classroom, monkeypatch):
+def test_wrong_credentials_cannot_read_or_change_znodes(classroom, monkeypatch):
     classroom.result(classroom.stored(as_file(noise(300, 400))))
     ours = sorted({*paths.TOP, *classroom.znodes(*paths.TOP)})
     assert len(ours) > 2 * len(paths.TOP), ours
@@ -22,7 +22,7 @@ def test_a_stranger_reads_and_changes_nothing(classroom, monkeypatch):
     kept_out = set()
     with visit(classroom.hosts) as stranger:
         for path in ours:
-            with suppress(NoNodeError):  # a job's, which has been cleaned up meanwhile
+            with suppress(NoNodeError):  # a job's znode may have been cleaned up
                 for attempt in attempts(stranger, path):
                     with pytest.raises(NoAuthError):
                         attempt()
@@ -35,7 +35,7 @@ def test_a_stranger_reads_and_changes_nothing(classroom, monkeypatch):
 
 
 def attempts(stranger, path):
-    """All that can be done to a znode."""
+    """Return one function for each operation on a znode."""
     return [
         lambda: stranger.get(path),
         lambda: stranger.get_children(path),
@@ -46,7 +46,7 @@ def attempts(stranger, path):
     ]
 
 
-def test_a_demo_that_does_not_know_the_login_says_what_it_lacks(classroom):
+def test_demo_without_credentials_names_the_missing_variable(classroom):
     command = ["env", "-u", "ZK_AUTH", "python3", "demo_easy_eventual.py"]
     status, output = classroom.workers[0].run(*command)
 

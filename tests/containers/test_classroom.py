@@ -1,4 +1,4 @@
-"""What `kubectl apply` brings up: who is there, what it takes, and the three demos in it."""
+"""These tests check the deployment of `kubectl apply`: its pods, its memory use and the three demos."""
 
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,13 +10,13 @@ from tests.conftest import until
 pytestmark = [pytest.mark.whole, pytest.mark.docker, pytest.mark.timeout(300, func_only=True)]
 
 DEMOS = ("demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py")
-# What the issue asks for, in MB: a worker that idles, and all eight containers.
+# Memory budgets in MB, for an idle worker and for all eight containers.
 IDLE_MB, ALL_MB = 120, 2000
 
 
 @pytest.fixture(scope="module")
 def played(classroom_of_five):
-    """(status, output) of each demo, by `docker exec` in three pods at the same time, with no options."""
+    """Run the demos at the same time in three pods, without options. Yield each (status, output)."""
     classroom_of_five.mend()
 
     def play(number):
@@ -27,7 +27,7 @@ def played(classroom_of_five):
 
 
 @pytest.mark.parametrize("demo", DEMOS)
-def test_a_demo_in_a_pod_holds_with_the_live_pods_as_participants(demo, played, classroom_of_five):
+def test_demo_in_a_pod_holds_and_uses_the_live_pods(demo, played, classroom_of_five):
     status, output = played[demo]
 
     assert status == 0, output
@@ -36,29 +36,29 @@ def test_a_demo_in_a_pod_holds_with_the_live_pods_as_participants(demo, played, 
     assert len(named) == (2 if "medium" in demo else 5), output
 
 
-def test_a_watch_sees_a_deleted_pod_and_the_one_that_takes_its_place(classroom):
+def test_watch_reports_a_deleted_pod_and_its_replacement(classroom):
     watcher, doomed = classroom.workers[0], classroom.workers[3]
     engine = classroom._engine.api
     watch = "echo $$ > /tmp/watching; exec python3 demo_hard_quorum.py --watch 200"
     watching = engine.exec_create(watcher.container.id, ["sh", "-c", watch])["Id"]
     pieces = engine.exec_start(watching, stream=True)
-    said, successor = "", None
+    output, successor = "", None
     for piece in pieces:
-        said += piece.decode()
-        if successor is None and "kill some workers" in said:
+        output += piece.decode()
+        if successor is None and "kill some workers" in output:
             classroom.remove(doomed)
             successor = classroom.add()
-        if successor is not None and f"{successor.name} hosts it" in said:  # Ctrl-C, once
+        if successor is not None and f"{successor.name} hosts it" in output:  # Ctrl-C, once
             watcher.run("sh", "-c", "kill -INT $(cat /tmp/watching) && rm /tmp/watching")
     pieces._response.close()  # else its socket stays open
 
-    assert successor is not None, said
-    assert watcher.status_of(watching) == 0, said
-    assert f"{doomed.name} is gone" in said, said
-    assert f"{successor.name} hosts it" in said, said
+    assert successor is not None, output
+    assert watcher.status_of(watching) == 0, output
+    assert f"{doomed.name} is gone" in output, output
+    assert f"{successor.name} hosts it" in output, output
 
 
-def test_the_master_has_the_label_that_its_service_selects_by(classroom):
+def test_master_has_the_label_that_its_service_selects(classroom):
     until(
         lambda: classroom.api.with_role_master() == {classroom.who("master").name},
         lambda: classroom.api.labels,
@@ -66,7 +66,7 @@ def test_the_master_has_the_label_that_its_service_selects_by(classroom):
     assert classroom.api.denied == [], "k8s/rbac.yaml allows all that is asked"
 
 
-def test_without_the_right_to_its_label_the_masters_card_says_what_to_do(classroom):
+def test_missing_label_permission_is_reported_with_a_remedy(classroom):
     granted, classroom.api.allowed = classroom.api.allowed, set()
     try:
         classroom.remove(classroom.who("master"))
@@ -84,14 +84,14 @@ def test_without_the_right_to_its_label_the_masters_card_says_what_to_do(classro
     until(lambda: not told(), told)
 
 
-def test_idle_it_all_fits_on_a_laptop(classroom):
+def test_idle_cluster_stays_within_its_memory_budget(classroom):
     used = {pod.name: pod.used_mb() for pod in [*classroom.workers, *classroom.servers]}
 
     assert all(used[worker.name] < IDLE_MB for worker in classroom.workers), used
     assert sum(used.values()) < ALL_MB, used
 
 
-def test_a_pod_that_is_stopped_hands_over_and_leaves_nothing_behind(classroom):
+def test_stopped_pod_hands_over_and_leaves_nothing_behind(classroom):
     for role in ("master", "backup", "worker"):
         pod = classroom.who(role)
 
@@ -105,7 +105,7 @@ def test_a_pod_that_is_stopped_hands_over_and_leaves_nothing_behind(classroom):
         classroom.settle()
 
 
-def test_a_pod_that_is_stopped_while_zookeeper_is_away_ends_all_the_same(classroom):
+def test_pod_stops_in_time_while_zookeeper_is_unreachable(classroom):
     for server in classroom.servers:
         server.pause()
 

@@ -1,4 +1,4 @@
-"""The engine's faults on the manifests' containers: whatever was acknowledged is done, once, and right."""
+"""These tests check that an acknowledged upload is processed once and correctly despite Docker faults."""
 
 import threading
 import time
@@ -25,13 +25,13 @@ def who(classroom, what):
 
 
 def under_way(classroom):
-    """An acknowledged upload whose job has just begun."""
+    """Upload a picture and return its job id and the picture. The job has only just started."""
     picture = noise(1600, 2500)
     return classroom.stored(as_file(picture)), picture
 
 
 @pytest.mark.parametrize("what", ["master", "ZooKeeper leader"])
-def test_an_acknowledged_upload_survives_a_network_that_is_disconnected_and_comes_back(classroom, what):
+def test_acknowledged_upload_survives_a_network_partition(classroom, what):
     job_id, picture = under_way(classroom)
     victim = who(classroom, what)
 
@@ -43,7 +43,7 @@ def test_an_acknowledged_upload_survives_a_network_that_is_disconnected_and_come
     classroom.settle()
 
 
-def test_a_master_that_was_paused_beyond_its_session_changes_nothing(classroom):
+def test_master_paused_past_its_session_timeout_changes_nothing(classroom):
     job_id, picture = under_way(classroom)
     paused = classroom.who("master")
 
@@ -59,7 +59,7 @@ def test_a_master_that_was_paused_beyond_its_session_changes_nothing(classroom):
 
 
 @pytest.mark.timeout(600)
-def test_a_rolling_restart_of_everything_loses_no_upload_and_does_none_twice(classroom):
+def test_rolling_restart_neither_loses_nor_repeats_an_upload(classroom):
     before = set(classroom.znodes(paths.JOBS, paths.ENDED))
     with uploads(classroom) as (acknowledged, aborted):
         roll_out(classroom)
@@ -70,12 +70,12 @@ def test_a_rolling_restart_of_everything_loses_no_upload_and_does_none_twice(cla
 
     assert len(acknowledged) >= 3, "there was a stream of uploads"
     jobs = {path.split("/")[2] for path in classroom.znodes(paths.JOBS, paths.ENDED) - before}
-    jobs -= {job_id_for(key) for key in aborted}  # whose outcome stays
+    jobs -= {job_id_for(key) for key in aborted}  # the record of an abort is kept
     assert jobs == {job_id_for(key) for key in acknowledged}, "each is one job, and there is no other"
 
 
 def roll_out(classroom):
-    """As the Deployment has it: a new pod is ready before an old one is asked to go."""
+    """Replace each worker as the Deployment would: the new pod is ready before the old one stops."""
     for old in list(classroom.workers):
         new = classroom.add()
         until(new.probed, new.last_words)
@@ -85,16 +85,16 @@ def roll_out(classroom):
 
 @contextmanager
 def uploads(classroom):
-    """A stubborn client meanwhile: each upload ends right, or it is aborted and the client told so.
+    """Upload continuously in the background, with retries, and yield the acknowledged and the aborted keys.
 
-    Yields the keys of both kinds.
+    Each upload must either give the correct result or be reported to the client as aborted.
     """
     acknowledged, aborted, enough = [], [], threading.Event()
 
     def upload():
         while not enough.is_set():
             key, picture = f"rolling-{uuid.uuid4()}", noise(400, 600)
-            acknowledged.append(key)  # or in doubt, in the end
+            acknowledged.append(key)  # removed again if it is aborted
             try:
                 assert classroom.insist(as_file(picture), key) == job_id_for(key)
             except AbortedError:
@@ -107,5 +107,5 @@ def uploads(classroom):
         try:
             yield acknowledged, aborted
         finally:
-            enough.set()  # and a client's patience has an end
+            enough.set()  # the current upload ends too, because its retries are limited
     uploading.result()

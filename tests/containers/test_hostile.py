@@ -1,4 +1,7 @@
-"""Uploads that would each fill a pod's memory, at once: done, queued or refused, and every worker lives."""
+"""These tests send uploads that could each exhaust a pod's memory, all at the same time.
+
+Each upload must be processed, queued or refused, and every worker must survive.
+"""
 
 import json
 import subprocess
@@ -15,21 +18,21 @@ from tests.containers import hostile_inputs
 
 pytestmark = [pytest.mark.whole, pytest.mark.docker, pytest.mark.timeout(900)]
 
-# The kubelet's patience with a probe (k8s/app.yaml). A quiet machine takes less than a second.
+# The kubelet's timeout for a probe (k8s/app.yaml). A quiet machine takes less than a second.
 HEALTHY_S = 5.0
-# Patience with an upload that waits for its turn, and with all jobs to their end.
+# Timeouts for a queued upload and for all jobs to finish.
 UPLOAD_S, END_S = 200.0, 500.0
 
 
 @contextmanager
 def healthy(classroom):
-    """Every worker answers its probe in time, keeps its session, and loses no process to the kernel."""
+    """Assert that every worker answers its probe in time, keeps its session and suffers no OOM kill."""
     before = lives(classroom)
     command = [
         sys.executable,
         "-m",
         "tests.containers.probing",
-        *(one.alive_url for one in classroom.workers),
+        *(worker.alive_url for worker in classroom.workers),
     ]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=ROOT) as probing:
         try:
@@ -41,7 +44,7 @@ def healthy(classroom):
 
 
 def lives(classroom):
-    """Of each worker: when it was started, the transaction of its session's node, and kills for memory."""
+    """Return each worker's start time, the czxid of its ephemeral znode and its number of OOM kills."""
     found = {}
     with visit(classroom.hosts) as client:
         for worker in classroom.workers:
@@ -53,25 +56,29 @@ def lives(classroom):
 
 
 def endings(classroom, inputs, kind):
-    """All sent at once; of each, how it ended: its job's state, or why it was refused."""
+    """Upload all inputs at once. Return for each the final job state or the error message."""
     url = f"{classroom.master_url()}/upload"
 
     def send(data):
         with httpx.Client(trust_env=False, timeout=UPLOAD_S) as http:
-            answer = http.post(url, files={"image": ("input", data)}, data={"job": kind})
-        said = answer.json()
-        if answer.status_code == 200:
-            return str(said["job_id"])
-        assert answer.status_code in (422, 503), said
-        assert answer.status_code == 422 or int(answer.headers["Retry-After"]) > 0
-        return str(said["error"])
+            response = http.post(url, files={"image": ("input", data)}, data={"job": kind})
+        body = response.json()
+        if response.status_code == 200:
+            return str(body["job_id"])
+        assert response.status_code in (422, 503), body
+        assert response.status_code == 422 or int(response.headers["Retry-After"]) > 0
+        return str(body["error"])
 
     with ThreadPoolExecutor(len(inputs)) as pool:
         answers = list(pool.map(send, inputs))
-    return [ending(classroom, one) if " " not in one else one for one in answers]
+    return [
+        ending(classroom, id_or_error) if " " not in id_or_error else id_or_error for id_or_error in answers
+    ]
 
 
 def ending(classroom, job_id):
+    """Wait for a job to finish, and return its error message or its state."""
+
     def ended():
         job = classroom.job(job_id)
         return job is not None and job["state"] in ("done", "failed") and job
@@ -89,17 +96,17 @@ def ending(classroom, job_id):
     ],
     ids=["PNGs", "JPEGs", "a TIFF"],
 )
-def test_pictures_that_take_all_memory_are_done_queued_or_refused(classroom, make, count, done):
+def test_memory_hungry_pictures_are_done_queued_or_refused(classroom, make, count, done):
     data = make()
 
     with healthy(classroom):
         found = endings(classroom, [data] * count, "equalize")
 
     assert found.count("done") >= done, found
-    assert all(" " in one or one == "done" for one in found), found
+    assert all(" " in outcome or outcome == "done" for outcome in found), found
 
 
-def test_a_text_of_very_many_different_words_is_refused_in_a_sentence(classroom):
+def test_text_with_too_many_distinct_words_is_refused(classroom):
     data = hostile_inputs.different_words()
 
     with healthy(classroom):
@@ -108,7 +115,7 @@ def test_a_text_of_very_many_different_words_is_refused_in_a_sentence(classroom)
     assert "1,000,000 different words" in found
 
 
-def test_a_letter_with_very_many_marks_is_done(classroom):
+def test_letter_with_many_combining_marks_is_processed(classroom):
     with healthy(classroom):
         (found,) = endings(classroom, [hostile_inputs.many_marks()], "wordcount")
 

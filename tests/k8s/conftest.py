@@ -1,4 +1,4 @@
-"""Stand-ins for the tools of a cluster: see fake_tool.py. `make test-cluster` has real ones."""
+"""These fixtures provide fake cluster tools (see fake_tool.py). `make test-cluster` uses the real ones."""
 
 import json
 import os
@@ -12,7 +12,7 @@ from tests import forked
 from tests.conftest import ROOT
 from tests.k8s import fake_tool
 
-RUN_S = 120  # patience costs nothing
+RUN_S = 120  # a long timeout does not slow down a passing test
 RUNNING = {"nodes": ["minikube"], "runtime": "docker", "running": True, "configured": True}
 RUNNING |= {"images": {}, "applied": [], "on": [], "broken": {}}
 # image_in_use: how many more times `minikube image rm` finds a container that holds the image.
@@ -21,7 +21,7 @@ FAKE = Path(__file__).with_name("fake_tool.py")
 
 
 class Tools:
-    """A folder with tools, which is all that ``python -m lab`` finds on its PATH."""
+    """A folder of fake tools, which is the only entry on the PATH of ``python -m lab``."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -40,29 +40,31 @@ class Tools:
             tool.chmod(0o755)
 
     def answer(self, answers):
-        """To every question with these words in it; the first that fits."""
-        before = {part: one for part, one in self._answers.items() if part not in answers}
+        """Set canned answers. A command gets the first answer whose key occurs in its command line."""
+        before = {part: answer for part, answer in self._answers.items() if part not in answers}
         self._answers = {**answers, **before}
         temporary = self.folder / "answers.new"
         temporary.write_text(json.dumps(self._answers), encoding="utf-8")
-        temporary.replace(self.folder / "answers.json")  # never half of it
+        temporary.replace(self.folder / "answers.json")  # atomic, so no tool reads a partial file
 
     def cluster(self, **changes):
-        """The one behind the tools, before they begin or after they have ended."""
+        """Update and return the state of the fake cluster. Call it only while no tool runs."""
         now = {**json.loads(self._cluster.read_text(encoding="utf-8")), **changes}
         self._cluster.write_text(json.dumps(now), encoding="utf-8")
         return now
 
     def asked(self):
+        """Return the log record of every tool call so far."""
         log = self.folder / "asked.jsonl"
         lines = log.read_text(encoding="utf-8").splitlines() if log.exists() else []
         return [json.loads(line) for line in lines]
 
     def commands(self):
-        return [one["asked"] for one in self.asked()]
+        """Return the command line of every tool call so far."""
+        return [call["asked"] for call in self.asked()]
 
     def start(self, *arguments, module="lab", as_a_user=False, **environment):
-        """``python -m lab`` with these tools and no others; ``as_a_user``: by just that command."""
+        """Start ``python -m lab`` with only these tools, in a fork unless ``as_a_user`` is set."""
         kept = os.environ.keys() - {"PIP_INDEX_URL", "DOCKER_HOST", "MINIKUBE_PROFILE"}
         environ = {**{name: os.environ[name] for name in kept}, "PATH": str(self.bin), **environment}
         pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
@@ -76,7 +78,7 @@ class Tools:
         return process
 
     def _play(self, module, *arguments):
-        """In a fork, as are the tools that it starts."""
+        """Run the module in this forked process, and fork the tools that it starts as well."""
         real = subprocess.Popen
 
         def started(command, **options):
@@ -97,13 +99,13 @@ class Tools:
             if process.poll() is None:
                 process.terminate()
             process.communicate(timeout=RUN_S)
-        assert not [one for one in self.asked() if one["refused"]], "the real tool doesn't know this"
+        assert not [call for call in self.asked() if call["refused"]], "the real tool doesn't know this"
 
 
 @pytest.fixture
 def tools(tmp_path):
-    made = Tools(tmp_path)
+    fakes = Tools(tmp_path)
     try:
-        yield made
+        yield fakes
     finally:
-        made.close()
+        fakes.close()

@@ -1,11 +1,11 @@
-"""A kubectl, minikube, docker or kind: it knows the real one's flags, and answers as that one's source says.
+"""This script fakes kubectl, minikube, docker and kind, with the flags and answers of the real tools.
 
-Beside an answer stands where that is: in kubernetes/minikube at eb25dbc (just before 1.39), and in
-kubernetes-sigs/kind at fed2688. "Measured" marks what minikube 1.38.1 did in a real run. The text of
+Each answer cites the source file that it follows, in kubernetes/minikube at eb25dbc (just before 1.39) or
+in kubernetes-sigs/kind at fed2688. "Measured" marks what minikube 1.38.1 did in a real run. The text of
 ``minikube status`` follows minikube's source at 0212a69.
 
-One cluster stands behind all tools, in ``machine.json``: its nodes, and
-which image has which name on each. What a test has laid ready goes before: the answers of pods, and faults.
+All tools share one fake cluster. ``machine.json`` holds its nodes and the images on each node. A test's
+canned answers, such as the output of pods and failures, take precedence over that state.
 """
 
 import json
@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-# Those that we use; "=" takes a value. Look another one up before you add it: minikube's are in cmd/minikube,
+# The flags in use; "=" takes a value. Look up a new flag before adding it: minikube's are in cmd/minikube,
 # kind's in pkg/cmd/kind, and a test asks kubectl and docker where they are installed.
 FLAGS = {
     "minikube": "-p= --profile=",
@@ -83,7 +83,7 @@ HOST_MEMORY_MIB = 8192
 
 
 class Refused(Exception):
-    """The real tool fails with these words."""
+    """The real tool would fail with this message and exit status."""
 
     def __init__(self, words, status=1):
         super().__init__(words)
@@ -92,7 +92,7 @@ class Refused(Exception):
 
 @dataclass
 class Call:
-    """A command as the real tool understands it, and the cluster that it finds."""
+    """A parsed command line, together with the state of the cluster."""
 
     name: str
     flags: dict[str, list[str]] = field(default_factory=dict)
@@ -105,7 +105,7 @@ class Call:
 
 
 def understood(command):
-    """Raises Refused, as cobra does, for what the tool doesn't know."""
+    """Parse a command line. Raise Refused for an unknown command or flag, as cobra does."""
     tool, words = command[0], command[1:]
     call = Call(tool)
     while words:
@@ -115,7 +115,7 @@ def understood(command):
             break
         if word.startswith("-") and word != "-":
             _flag(call, word, words, f"{FLAGS[tool]} {FLAGS.get(call.name, '')}".split())
-        elif not call.others and any(f"{one} ".startswith(f"{call.name} {word} ") for one in FLAGS):
+        elif not call.others and any(f"{known} ".startswith(f"{call.name} {word} ") for known in FLAGS):
             call.name += f" {word}"
         elif call.name in FLAGS and call.name != tool:
             call.others.append(word)
@@ -137,22 +137,26 @@ def _flag(call, word, words, known):
 
 
 def whole(name):
+    """Return the fully qualified name of an image."""
     return name if "/" in name else f"docker.io/library/{name}"
 
 
 def build(call, engine, label):
-    """The same files with the same label are the same image: every layer comes from the cache."""
+    """Build an image. The same files and label give the same image, because every layer is cached."""
     if why := call.at["broken"].get(engine):
         raise Refused(why)
     call.images(engine)[whole(call.flags["-t"][0])] = str(label)
 
 
 def remove(call, engine, name, *, by_id):
-    """docker rmi takes a name; crictl rmi (cri-tools, cmd/crictl/image.go) an image with all its names."""
+    """Remove one name, like docker rmi, or with ``by_id`` the image with all its names.
+
+    The latter is what crictl rmi does (cri-tools, cmd/crictl/image.go).
+    """
     images = call.images(engine)
     if (gone := images.pop(whole(name), None)) is None:
         raise Refused(f"no such image: {name}")
-    for other in [one for one, image in images.items() if by_id and image == gone]:
+    for other in [other_name for other_name, image in images.items() if by_id and image == gone]:
         del images[other]
 
 
@@ -282,7 +286,7 @@ def minikube_image_ls(call):
 
 
 def minikube_image_rm(call):
-    """pkg/minikube/machine/cache_images.go, RemoveImages: who lacks it only warns.
+    """pkg/minikube/machine/cache_images.go, RemoveImages: a node without it only warns.
 
     Measured: an image that a container holds stays, and the exit status is 0 all the same.
     """
@@ -349,17 +353,17 @@ def _resources(path):
 
 def kubectl_apply(call):
     """kubernetes/kubectl at dee3483, pkg/cmd/apply/apply.go, applyOneObject."""
-    done = "configured" if call.at["applied"] else "created"
+    outcome = "configured" if call.at["applied"] else "created"
     if "--dry-run" not in call.flags:
         paths = [*call.flags.get("-f", ()), *call.flags.get("-k", ())]
         text = call.given or "".join(_resources(Path(path)) for path in paths)
         call.at["applied"] = sorted({*call.at["applied"], *re.findall(r"image: (\S*zk-app:\S+)", text)})
         call.at["on"] = re.findall(r'kubernetes.io/hostname: "(\S+)"', text) or call.at["on"]
-    return f"deployment.apps/zk-app {done}\n"
+    return f"deployment.apps/zk-app {outcome}\n"
 
 
 def kubectl_delete(call):
-    if not call.others:  # but -f or -k
+    if not call.others:  # only -f or -k was given
         call.at["applied"] = []
 
 
@@ -408,15 +412,15 @@ def main(tool, words, folder):
     if call.name == "kubectl port-forward":
         return _forward(folder, call.others[0].removeprefix("pod/"))
     answers = json.loads((folder / "answers.json").read_text(encoding="utf-8"))
-    laid = next((answer for part, answer in answers.items() if part in asked), None)
-    if laid is not None:
-        return _say(laid, asked, log)
+    canned = next((answer for part, answer in answers.items() if part in asked), None)
+    if canned is not None:
+        return _say(canned, asked, log)
     call.given = given
     return _answer(call, folder / "machine.json")
 
 
 def _answer(call, file):
-    """Success, where the source gives no reason for anything else."""
+    """Answer from the cluster's state. A command without a handler succeeds."""
     before = file.read_text(encoding="utf-8")
     call.at = json.loads(before)
     answer = globals().get(re.sub("[ -]", "_", call.name))
@@ -448,7 +452,7 @@ def _say(answer, asked, log):
 
 
 def _forward(folder, pod):
-    """It listens, and answers every request with the name of its pod."""
+    """Fake a port-forward that answers every request with the name of its pod."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(0.05)
         port = listener.getsockname()[1]

@@ -1,7 +1,7 @@
-"""The manifests as data: what each file says, and what is left after an overlay's patches.
+"""This module loads the manifests as data and applies the patches of an overlay.
 
-The overlays use little of kustomize, so that little is applied here; where kubectl is at hand,
-test_overlays.py compares.
+It implements only the few kustomize features that the overlays use. If kubectl is installed,
+test_overlays.py compares the result with that of the real kustomize.
 """
 
 from typing import Any
@@ -17,14 +17,16 @@ Object = dict[str, Any]
 
 
 def read(path):
-    """The objects in one file."""
-    return [one for one in yaml.safe_load_all(path.read_text(encoding="utf-8")) if one is not None]
+    """Return the objects in a YAML file."""
+    return [
+        manifest for manifest in yaml.safe_load_all(path.read_text(encoding="utf-8")) if manifest is not None
+    ]
 
 
 def built(folder=K8S):
-    """What `kubectl kustomize` makes of a folder."""
+    """Return the objects that `kubectl kustomize` would build from a folder."""
     (plan,) = read(folder / "kustomization.yaml")
-    objects = [one for name in plan["resources"] for one in read(folder / name)]
+    objects = [manifest for name in plan["resources"] for manifest in read(folder / name)]
     for patch in plan.get("patches", []):
         objects = _patched(objects, yaml.safe_load(patch["patch"]))
     for image in plan.get("images", []):
@@ -35,21 +37,25 @@ def built(folder=K8S):
 
 
 def _patched(objects, patch):
-    fits = [one for one in objects if key(one) == key(patch)]
+    fits = [manifest for manifest in objects if key(manifest) == key(patch)]
     assert len(fits) == 1, f"a patch for {key(patch)}, of which there are {len(fits)}"
     if patch.get("$patch") == "delete":
-        return [one for one in objects if one is not fits[0]]
-    return [_merged(one, patch) if one is fits[0] else one for one in objects]
+        return [manifest for manifest in objects if manifest is not fits[0]]
+    return [_merged(manifest, patch) if manifest is fits[0] else manifest for manifest in objects]
 
 
 def _merged(old, new):
-    """A strategic merge: maps by key, named things by name, new ones first; null removes; else replaced."""
+    """Apply a strategic merge patch.
+
+    Maps merge by key. Lists of named items merge by name, with new items first. Null removes a key, and
+    any other value replaces the old one.
+    """
     if isinstance(old, dict) and isinstance(new, dict):
-        whole = {**old, **{name: _merged(old.get(name), value) for name, value in new.items()}}
-        return {name: value for name, value in whole.items() if value is not None}
-    if isinstance(old, list) and isinstance(new, list) and all("name" in one for one in old + new):
-        changes = {one["name"]: one for one in new}
-        merged = [_merged(one, changes.pop(one["name"], {})) for one in old]
+        combined = {**old, **{name: _merged(old.get(name), value) for name, value in new.items()}}
+        return {name: value for name, value in combined.items() if value is not None}
+    if isinstance(old, list) and isinstance(new, list) and all("name" in item for item in old + new):
+        changes = {item["name"]: item for item in new}
+        merged = [_merged(item, changes.pop(item["name"], {})) for item in old]
         return [*changes.values(), *merged]
     return new
 
@@ -59,14 +65,18 @@ def key(one):
 
 
 def find(objects, kind, name=None):
-    """The only one of its kind, or the one of this name."""
-    found = [one for one in objects if one["kind"] == kind and name in (None, one["metadata"]["name"])]
-    assert len(found) == 1, f"{kind} {name or ''}: there are {[key(one) for one in found]}"
+    """Return the only object of this kind, or of this kind and name."""
+    found = [
+        manifest
+        for manifest in objects
+        if manifest["kind"] == kind and name in (None, manifest["metadata"]["name"])
+    ]
+    assert len(found) == 1, f"{kind} {name or ''}: there are {[key(manifest) for manifest in found]}"
     return found[0]
 
 
 def of_kind(objects, *kinds):
-    return [one for one in objects if one["kind"] in kinds]
+    return [manifest for manifest in objects if manifest["kind"] in kinds]
 
 
 def workloads(objects):
@@ -82,7 +92,7 @@ def pod(workload):
 
 
 def containers(workload):
-    """All of them, those that prepare included."""
+    """Return all containers of a workload, init containers first."""
     return [*pod(workload).get("initContainers", []), *pod(workload)["containers"]]
 
 
@@ -91,12 +101,14 @@ def all_containers(objects):
 
 
 def environment(container):
-    """The variables with a value that stands in the manifest."""
-    return {one["name"]: one["value"] for one in container.get("env", []) if "value" in one}
+    """Return the container's environment variables that have a literal value."""
+    return {
+        variable["name"]: variable["value"] for variable in container.get("env", []) if "value" in variable
+    }
 
 
 def everything(value, wanted):
-    """Every value under a key that is wanted, however deep."""
+    """Yield every value, at any depth, whose key satisfies the predicate ``wanted``."""
     if isinstance(value, dict):
         for name, below in value.items():
             if wanted(name):

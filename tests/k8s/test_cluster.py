@@ -1,4 +1,4 @@
-"""``make test-cluster``, each command as it would be run, against stand-ins for the tools."""
+"""These tests run ``make test-cluster`` against fake tools and check the commands that it issues."""
 
 import re
 import signal
@@ -40,7 +40,7 @@ def kind(tools, monkeypatch):
 
 
 def given(tools):
-    """The commands, as a person would type them in a namespace of their own."""
+    """Return the issued commands without the context, the namespace and generated names."""
     found = []
     for command in tools.commands():
         line = re.sub(r" --context kind-\S+ --namespace zk-trial-\S+", "", command)
@@ -49,7 +49,7 @@ def given(tools):
     return found
 
 
-def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go_on(kind):
+def test_runs_the_readme_commands_and_injects_faults_during_uploads(kind):
     status, output, errors = kind.run("cluster", module="proof")
     commands = given(kind)
     assert status == 0, errors
@@ -59,10 +59,10 @@ def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go
         typed = line.replace("exec -it", "exec")
         if line.startswith("kubectl") and "port-forward" not in line:  # a pod in the cluster uploads instead
             assert typed in commands
-    for line in (one for one in commands if one.startswith("kubectl")):
+    for line in (command for command in commands if command.startswith("kubectl")):
         names_what_exists(line)
     script = (ROOT / "proof/cluster/uploader.py").read_text(encoding="utf-8")
-    assert [one["given"] for one in kind.asked() if "exec -i client" in one["asked"]] == [script] * 2
+    assert [call["given"] for call in kind.asked() if "exec -i client" in call["asked"]] == [script] * 2
     first, second = during_uploads(commands)
     assert second == [
         "kubectl scale deployment/zk-app --replicas=2",
@@ -80,8 +80,8 @@ def test_it_gives_the_commands_as_printed_and_tries_every_fault_while_uploads_go
 
 
 def during_uploads(commands):
-    """What was done from the first upload until the last, each time."""
-    beside = "\n".join(one for one in commands if "exec -i client" not in one)
+    """Return, for each series of uploads, the commands that were issued while it ran."""
+    beside = "\n".join(command for command in commands if "exec -i client" not in command)
     return [
         part.splitlines() for part in re.findall(r"(?s)ls /tmp\n(.*?)kubectl exec client -- touch", beside)
     ]
@@ -101,7 +101,7 @@ CLEANING = [
 ]
 
 
-def test_a_step_that_fails_is_named_and_all_is_cleaned_up(kind):
+def test_failed_step_is_named_and_everything_is_cleaned_up(kind):
     kind.answer({"delete pod -l app=zookeeper": {"status": 1, "errors": "error: forbidden\n"}})
     status, output, errors = kind.run("cluster", module="proof")
     assert status == 1, errors
@@ -112,7 +112,7 @@ def test_a_step_that_fails_is_named_and_all_is_cleaned_up(kind):
     assert given(kind)[-len(CLEANING) :] == CLEANING
 
 
-def test_the_class_keeps_its_own_image_and_the_trials_is_gone(kind):
+def test_temporary_image_is_removed_and_the_users_image_is_kept(kind):
     kind.install("minikube")
     kind.answer({"config current-context": {"output": "minikube\n"}})
     status, _, errors = kind.run("cluster", module="proof")
@@ -123,7 +123,7 @@ def test_the_class_keeps_its_own_image_and_the_trials_is_gone(kind):
 
 
 def waiting(its):
-    its.until("kubectl get pods", lambda said: False)
+    its.until("kubectl get pods", lambda output: False)
 
 
 def running(its):
@@ -131,15 +131,15 @@ def running(its):
 
 
 @pytest.mark.parametrize("step", [waiting, running])
-def test_what_runs_out_of_time_is_in_doubt_and_says_what_helps(kind, step, monkeypatch, capsys):
+def test_timeout_is_in_doubt_and_suggests_a_remedy(kind, step, monkeypatch, capsys):
     kind.answer({"get pvc": {"seconds": 60}})
     monkeypatch.setenv("PATH", str(kind.bin))
     monkeypatch.setattr(namespace, "LIMIT_S", 0.0)
     monkeypatch.setattr(steps, "STEPS", (step,))
     assert steps.run_all(image="registry.example.org/zk-app:1") == "in doubt"
-    said = capsys.readouterr().out
-    assert said.startswith(f"VERDICT in doubt: {step.__name__}: ")
-    assert said.endswith("; try again with more processors for the cluster, or with nothing else on them\n")
+    output = capsys.readouterr().out
+    assert output.startswith(f"VERDICT in doubt: {step.__name__}: ")
+    assert output.endswith("; try again with more processors for the cluster, or with nothing else on them\n")
 
 
 def test_ctrl_c_cleans_up_too(kind):
@@ -153,7 +153,7 @@ def test_ctrl_c_cleans_up_too(kind):
     assert given(kind)[-len(CLEANING) :] == CLEANING
 
 
-def test_what_can_not_be_removed_is_said_and_no_success(kind):
+def test_failed_cleanup_is_reported_as_a_failure(kind):
     kind.answer({"delete pv zk-trial": {"status": 1, "errors": "error: forbidden\n"}})
     status, output, errors = kind.run("cluster", module="proof")
     assert status == 1
@@ -163,7 +163,7 @@ def test_what_can_not_be_removed_is_said_and_no_success(kind):
 
 
 @pytest.mark.parametrize("installed", [(), ("kubectl",)])
-def test_without_a_cluster_nothing_is_proved_and_the_status_says_so(tools, installed):
+def test_missing_cluster_is_in_doubt_with_status_4(tools, installed):
     tools.install(*installed)
     tools.answer(NONE)
     status, output, errors = tools.run("cluster", module="proof")
@@ -172,19 +172,21 @@ def test_without_a_cluster_nothing_is_proved_and_the_status_says_so(tools, insta
     assert output.count("\n") == 1
 
 
-def test_where_only_kind_is_installed_it_makes_a_cluster_loses_a_node_and_deletes_it(kind):
+def test_kind_cluster_is_created_loses_a_node_and_is_deleted(kind):
     kind.answer(NONE)
     status, _, errors = kind.run("cluster", module="proof")
     commands = given(kind)
     assert status == 0, errors
     assert re.fullmatch(r"kind create cluster --name NAME --wait 180s --config \S+/kind.yaml", commands[1])
     assert during_uploads(commands)[-1][:2] == ["docker pause n2", "docker unpause n2"], "the master's node"
-    assert '"nodeName": "n1"' in [one for one in commands if "run client" in one][-1]
-    assert not [one for one in kind.asked() if "nodeSelector" in one["given"] and "sweep" not in one["given"]]
+    assert '"nodeName": "n1"' in [command for command in commands if "run client" in command][-1]
+    assert not [
+        call for call in kind.asked() if "nodeSelector" in call["given"] and "sweep" not in call["given"]
+    ]
     assert commands[-1] == "kind delete cluster --name NAME"
 
 
-def test_a_cluster_that_pulls_its_images_needs_one_with_a_name(kind):
+def test_remote_cluster_needs_an_image_from_a_registry(kind):
     kind.answer({"config current-context": {"output": "far-away\n"}})
     _, output, _ = kind.run("cluster", module="proof")
     assert "far-away pulls its images: push this one, and name it" in output
@@ -193,7 +195,7 @@ def test_a_cluster_that_pulls_its_images_needs_one_with_a_name(kind):
     assert not [line for line in kind.commands() if line.startswith("docker")]
 
 
-def test_the_copy_differs_in_names_and_keeps_to_one_node(tmp_path):
+def test_copied_manifests_differ_only_in_names_and_node_selector(tmp_path):
     namespace._copy(tmp_path / "k8s", "trial", "zk-app:trial", "n2", zookeeper=True)
     words = {
         "shared-data-pv": "trial",
@@ -206,7 +208,7 @@ def test_the_copy_differs_in_names_and_keeps_to_one_node(tmp_path):
     def renamed(value):
         if isinstance(value, dict):
             return {name: renamed(below) for name, below in value.items() if name != "nodeSelector"}
-        return [renamed(one) for one in value] if isinstance(value, list) else words.get(value, value)
+        return [renamed(item) for item in value] if isinstance(value, list) else words.get(value, value)
 
     for folder in (".", *OVERLAYS):
         copied = built(tmp_path / "k8s" / folder)

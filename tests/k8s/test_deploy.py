@@ -1,4 +1,4 @@
-"""`make deploy` and `make undeploy`, against stand-ins that answer as the real tools' source says."""
+"""These tests run `make deploy` and `make undeploy` against fake tools."""
 
 import os
 import re
@@ -26,13 +26,14 @@ def minikube(tools):
 
 
 def last_line(errors):
+    """Return the last line of standard error, which must be a message and not a traceback."""
     line = errors.splitlines()[-1]
     assert line.startswith("lab: ")
     assert "Traceback" not in errors
     return line
 
 
-def test_from_nothing_it_goes_the_whole_way_in_order(minikube):
+def test_first_deploy_runs_all_steps_in_order(minikube):
     minikube.cluster(**NEW)
     status, output, errors = minikube.run("deploy", as_a_user=True)
     commands = [re.sub(r"build=\w{32}", "build=ID", line) for line in minikube.commands()]
@@ -59,29 +60,29 @@ def test_from_nothing_it_goes_the_whole_way_in_order(minikube):
 
 @pytest.mark.parametrize("nodes", [["minikube"], ["minikube", "minikube-m02"]])
 @pytest.mark.parametrize("runtime", ["docker", "containerd"])
-def test_whatever_the_runtime_the_workers_get_the_new_image(minikube, runtime, nodes):
+def test_workers_get_the_new_image_on_every_runtime(minikube, runtime, nodes):
     minikube.cluster(runtime=runtime, nodes=nodes, images=dict.fromkeys(nodes, OLD))
     status, _, errors = minikube.run("deploy", PIP_INDEX_URL="https://mirror.example/simple")
     images = minikube.cluster()["images"]["minikube"]
-    applied = "".join(one["given"] for one in minikube.asked())
+    applied = "".join(call["given"] for call in minikube.asked())
 
     assert status == 0, errors
     assert f"building zk-app:latest on minikube (minikube), which runs {runtime}://2.1\n" in errors
     assert images[IMAGE] != "[]", "not yesterday's"
     assert "PIP_INDEX_URL=https://mirror.example/simple " in "".join(minikube.commands())
     assert images["docker.io/library/mine:1"] == "[]", "not ours"
-    # The first has all folders (pkg/storage/storage_provisioner.go, Provision): only root writes elsewhere.
+    # Only node 1 has the folders (pkg/storage/storage_provisioner.go, Provision); elsewhere only root writes.
     assert applied.count('nodeSelector: {kubernetes.io/hostname: "minikube"}') == 2 * (len(nodes) > 1)
 
 
-def test_zookeeper_follows_volumes_that_another_storage_class_makes(minikube):
+def test_zookeeper_is_not_pinned_with_another_storage_class(minikube):
     minikube.cluster(nodes=["minikube", "minikube-m02"])
     minikube.answer({"get storageclass": {"output": "hostpath.csi.k8s.io"}})
     assert minikube.run("deploy")[0] == 0
-    assert "".join(one["given"] for one in minikube.asked()).count("nodeSelector: ") == 1
+    assert "".join(call["given"] for call in minikube.asked()).count("nodeSelector: ") == 1
 
 
-def test_a_build_that_fails_ends_it_before_anything_is_applied(minikube):
+def test_failed_build_stops_before_anything_is_applied(minikube):
     minikube.cluster(images={"minikube": OLD}, broken={"minikube": "disk full"})
     status, _, errors = minikube.run("deploy")
 
@@ -90,7 +91,7 @@ def test_a_build_that_fails_ends_it_before_anything_is_applied(minikube):
     assert not [line for line in minikube.commands() if "apply" in line]
 
 
-def test_the_small_one_has_one_server_and_less_memory(minikube):
+def test_small_deploy_has_one_server_and_less_memory(minikube):
     minikube.cluster(**NEW)
     minikube.run("deploy", "--small")
     commands = minikube.commands()
@@ -99,7 +100,7 @@ def test_the_small_one_has_one_server_and_less_memory(minikube):
 
 
 @pytest.mark.parametrize(("servers", "options"), [("1", ()), ("3", ("--small",))])
-def test_zookeeper_keeps_the_number_of_its_servers_and_so_its_data(minikube, servers, options):
+def test_redeploy_keeps_the_number_of_zookeeper_servers(minikube, servers, options):
     minikube.answer({"get statefulset/zookeeper": {"output": servers}})
     status, _, errors = minikube.run("deploy", *options)
     (folder,) = [line.rpartition("/")[2] for line in minikube.commands() if "kustomize" in line]
@@ -108,7 +109,7 @@ def test_zookeeper_keeps_the_number_of_its_servers_and_so_its_data(minikube, ser
     assert f"ZooKeeper keeps its data and its number of servers, {servers}; make undeploy ends both" in errors
 
 
-def test_what_is_there_keeps_its_runtime_and_its_pods_take_the_new_image(minikube):
+def test_redeploy_keeps_the_runtime_and_restarts_the_workers(minikube):
     minikube.cluster(runtime="containerd", running=False, applied=["zk-app:latest"])
     status, output, errors = minikube.run("deploy", "--memory", "6144", "--context", "class")
     commands = minikube.commands()
@@ -123,13 +124,13 @@ def test_what_is_there_keeps_its_runtime_and_its_pods_take_the_new_image(minikub
         " rollout restart deployment/zk-app",
         " rollout status deployment/zk-app",
     ]
-    first, second = (one["given"] for one in minikube.asked() if "apply" in one["asked"])
+    first, second = (call["given"] for call in minikube.asked() if "apply" in call["asked"])
     assert ("kind: Deployment" in first, "kind: Deployment" in second) == (False, True)
     assert output.endswith('make page OPTIONS="--context class"\n')
 
 
 @pytest.mark.parametrize("missing", ["minikube", "kubectl"])
-def test_a_missing_tool_is_said_in_one_line_that_says_where_to_get_it(tools, missing):
+def test_missing_tool_is_reported_in_one_line_with_a_link(tools, missing):
     tools.install(*{"minikube", "kubectl"} - {missing})
     status, output, errors = tools.run("deploy")
 
@@ -139,7 +140,7 @@ def test_a_missing_tool_is_said_in_one_line_that_says_where_to_get_it(tools, mis
 
 
 NO_ROOM = {"output": "0/1 nodes are available: 1 Insufficient memory."}
-# pkg/minikube/exit/exit.go, Message. The memory that a machine is given is no reason.
+# pkg/minikube/exit/exit.go, Message. A line that only states the memory size is not the cause.
 NO_MEMORY = "X Exiting due to RSRC_OVER_ALLOC_MEM: more than the system has\n* Suggestion: use less\n"
 # kubernetes/kubectl at dee3483, pkg/cmd/util/helpers.go, checkErr; the differences come last.
 TAKEN = 'The PersistentVolumeClaim "mine" is invalid: spec: Forbidden: spec is immutable\n-  a\n  }\n'
@@ -160,7 +161,7 @@ NO_DRIVER = "* Creating docker container (CPUs=2, Memory=4096MB) ...\nX no drive
         ("rollout status", "", 'make deploy OPTIONS="--memory 6144"'),
     ],
 )
-def test_what_goes_wrong_is_said_in_a_line_with_what_to_do(minikube, asked, errors, said):
+def test_deploy_failure_is_reported_in_one_line_with_a_remedy(minikube, asked, errors, said):
     minikube.cluster(**NEW)
     minikube.answer({asked: {"status": 1, "errors": errors}, "Unschedulable": {} if errors else NO_ROOM})
     status, output, errors = minikube.run("deploy")
@@ -185,14 +186,14 @@ def test_undeploy_removes_what_was_applied_and_zookeepers_volumes(minikube):
     assert "minikube -p minikube delete" in output
 
 
-def test_undeploy_says_that_another_kubeconfig_is_meant(minikube):
+def test_undeploy_reports_a_misconfigured_kubeconfig(minikube):
     minikube.cluster(configured=False)
     status, output, errors = minikube.run("undeploy")
     assert (status, output) == (3, "")
     assert "minikube -p minikube update-context" in last_line(errors)
 
 
-def test_undeploy_has_nothing_to_do_where_nothing_runs(minikube):
+def test_undeploy_does_nothing_without_a_cluster(minikube):
     minikube.cluster(**NEW)
     status, _, errors = minikube.run("undeploy")
     assert status == 0
@@ -201,18 +202,18 @@ def test_undeploy_has_nothing_to_do_where_nothing_runs(minikube):
 
 
 @pytest.mark.whole
-def test_a_tool_that_never_ends_is_ended(tools, monkeypatch):
+def test_hanging_tool_is_killed_after_the_timeout(tools, monkeypatch):
     tools.install("kubectl")
     tools.answer({"kubectl": {"seconds": 60}})
     monkeypatch.setenv("PATH", str(tools.bin))
 
     with pytest.raises(kubectl.TooSlow, match=r"no end within 0\.5 s: kubectl wait"):
         kubectl.run(["kubectl", "wait"], Interrupts(), 0.5)
-    assert all(gone(one["pid"]) for one in tools.asked())
+    assert all(gone(call["pid"]) for call in tools.asked())
 
 
 @pytest.mark.whole
-def test_told_to_end_it_ends_its_tool_first(minikube):
+def test_sigterm_also_stops_the_running_tool(minikube):
     minikube.answer({"image build": {"seconds": 60}})
     deploying = minikube.start("deploy")
     until(lambda: any("image build" in line for line in minikube.commands()), minikube.commands)
@@ -221,11 +222,11 @@ def test_told_to_end_it_ends_its_tool_first(minikube):
 
     assert deploying.returncode == 128 + signal.SIGTERM
     assert "Traceback" not in errors
-    assert all(gone(one["pid"]) for one in minikube.asked())
+    assert all(gone(call["pid"]) for call in minikube.asked())
 
 
 def gone(pid):
-    """Whether it has ended; who has started it has waited for it."""
+    """Return whether the process has exited."""
     try:
         os.kill(pid, 0)
     except ProcessLookupError:

@@ -1,4 +1,4 @@
-"""Every command for a cluster that a page or a program shows can be given, and names things that exist."""
+"""These tests check that every documented cluster command is valid and names things that exist."""
 
 import os
 import re
@@ -36,34 +36,34 @@ OBJECTS = built()
 
 
 def lines_of(page):
-    """The lines of a page's code blocks, without their comments."""
+    """Return the lines of a page's code blocks, without comments."""
     text = (ROOT / page).read_text(encoding="utf-8")
     blocks = re.findall(r"```(?:sh|powershell)\n(.*?)```", text, flags=re.S)
     return [line.split("  #")[0].strip() for block in blocks for line in block.splitlines() if line.strip()]
 
 
 def pasted(page):
-    """The lines of the blocks that go into a shell as they are: README's only where it deploys."""
+    """Return the lines that a reader pastes into a shell. For the README, only those of "On minikube"."""
     text = (ROOT / page).read_text(encoding="utf-8")
     part = re.search(r"^## On minikube\n(.*?)^## ", text, flags=re.M | re.S)
     blocks = re.findall(r"```sh\n(.*?)```", part[1] if part else text, flags=re.S)
     return "".join(blocks).splitlines()
 
 
-COMMANDS = sorted({*CLUSTER, *lines_of("docs/kubernetes.md")})  # this one has some for Windows, too
+COMMANDS = sorted({*CLUSTER, *lines_of("docs/kubernetes.md")})  # includes Windows commands
 
 
-def test_the_notes_commands_stand_in_the_readme_in_their_order():
+def test_readme_has_the_course_commands_in_order():
     assert [line for line in pasted("README.md") if line in NOTES] == NOTES
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_what_is_pasted_is_the_same_to_bash_and_zsh(page):
-    """At zsh's prompt # is no comment, and a pattern without a file is an error; <name> is a file to both."""
+def test_pasted_commands_mean_the_same_in_bash_and_zsh(page):
+    """Interactive zsh has no # comments and rejects unmatched globs. Both shells read <name> as a file."""
     assert not [line for line in pasted(page) if re.search(r"[#<>*?\[]", line)]
 
 
-def test_the_readmes_commands_go_from_a_new_minikube_to_the_clean_up(tools):
+def test_readme_commands_run_from_minikube_start_to_cleanup(tools):
     tools.install("minikube", "kubectl", "docker")
     tools.cluster(runtime=None, running=False)
     lines = [line for line in pasted("README.md") if "port-forward" not in line]  # it goes on until Ctrl-C
@@ -72,7 +72,7 @@ def test_the_readmes_commands_go_from_a_new_minikube_to_the_clean_up(tools):
     assert tools.cluster() | {"images": {}} == RUNNING | {"runtime": None, "running": False}
 
 
-# Of every page, without what goes on until Ctrl-C.
+# The cluster code blocks of all pages, without the commands that run until Ctrl-C.
 BLOCKS = {
     f"{block.page} {number}": lines
     for page in ALL_PAGES
@@ -85,7 +85,7 @@ BLOCKS = {
 @pytest.mark.whole
 @pytest.mark.parametrize("shell", ["bash", "zsh"])
 @pytest.mark.parametrize("name", BLOCKS)
-def test_a_block_runs_pasted_whole(name, shell, tools):
+def test_code_block_runs_when_pasted_whole(name, shell, tools):
     if shutil.which(shell) is None:
         pytest.skip(f"no {shell} on this machine")
     tools.install("minikube", "kubectl", "docker", "kind")
@@ -94,19 +94,19 @@ def test_a_block_runs_pasted_whole(name, shell, tools):
 
 
 def typed(tools, lines, shell="bash"):
-    """With stand-ins that know the real tools' flags."""
+    """Run the lines in a shell with the fake tools, and assert that they succeed."""
     environ = {"PATH": f"{tools.bin}:{os.environ['PATH']}"}
-    done = ended(shell, "-e", input="\n".join(lines), env=environ)
-    assert done.returncode == 0, done.stderr
+    result = ended(shell, "-e", input="\n".join(lines), env=environ)
+    assert result.returncode == 0, result.stderr
 
 
-def test_an_upgrade_brings_the_files_of_its_release_before_its_workers_start():
-    """10.0 answers no probe on a port of its own, so with today's app.yaml it never gets ready."""
+def test_upgrade_applies_the_manifests_before_restarting_workers():
+    """Release 10.0 has no separate probe port, so it never becomes ready with a newer app.yaml."""
     lines = lines_of("docs/kubernetes.md")
     assert lines[lines.index("kubectl rollout restart deployment/zk-app") - 1] == "kubectl apply -k k8s"
 
 
-def test_every_tool_knows_its_commands():
+def test_documented_commands_use_known_subcommands_and_flags():
     for command in COMMANDS:  # what is refused is named in the error
         plain = re.sub(r"\$\(.*?\)", "WORD", re.sub(r"^eval \$\((.*)\)$", r"\1", command))
         for part in plain.split(" | "):
@@ -116,13 +116,13 @@ def test_every_tool_knows_its_commands():
 
 @pytest.mark.whole
 @pytest.mark.parametrize("command", [name for name in FLAGS if name.startswith(("kubectl", "docker"))])
-def test_the_real_tool_knows_the_flags_of_its_stand_in(command):
+def test_real_tool_has_every_flag_of_its_fake(command):
     tool, *words = command.split()
     if shutil.which(tool) is None:
         pytest.skip(f"no {tool} on this machine to ask")
     ask = [tool, "options"] if command == "kubectl" else [tool, *words, "--help"]
-    said = ended(*ask, check=True).stdout
-    known = set(re.findall(r"(?<=[\s,])--?[a-zA-Z][a-z-]*", said))
+    help_text = ended(*ask, check=True).stdout
+    known = set(re.findall(r"(?<=[\s,])--?[a-zA-Z][a-z-]*", help_text))
     assert {flag.rstrip("=") for flag in FLAGS[command].split()} <= known
 
 
@@ -134,6 +134,7 @@ def test_every_kubectl_command_names_what_exists(line):
 
 
 def names_what_exists(command):
+    """Assert that the files, labels, objects and ports in a kubectl command exist."""
     words = shlex.split(re.sub(r"<(\w+)>", r"\1", command))
     for option, value in pairwise(words):
         if option == "-f" and value != "-":
@@ -149,7 +150,7 @@ def names_what_exists(command):
 def check_name(word):
     kind, slash, name = word.partition("/")
     if slash and kind in KINDS:
-        assert (KINDS[kind], name) in [key(one) for one in OBJECTS]
+        assert (KINDS[kind], name) in [key(manifest) for manifest in OBJECTS]
     if re.fullmatch(r"zookeeper-\d", word):
         assert int(word[-1]) < 3
     if re.fullmatch(r"\w+\.py", word):
@@ -158,16 +159,22 @@ def check_name(word):
         assert int(fits[2]) in SERVICE_PORTS
 
 
-# Those that pods have, and the one that the elected pod gives itself.
-LABELS = {f"{name}={value}" for one in workloads(OBJECTS) for name, value in labels_of_pods(one).items()}
+# The labels of the pod templates, and the label that the master sets on itself.
+LABELS = {
+    f"{name}={value}" for manifest in workloads(OBJECTS) for name, value in labels_of_pods(manifest).items()
+}
 LABELS.add("role=master")
-SERVICE_PORTS = {port["port"] for one in of_kind(OBJECTS, "Service") for port in one["spec"]["ports"]}
+SERVICE_PORTS = {
+    port["port"] for manifest in of_kind(OBJECTS, "Service") for port in manifest["spec"]["ports"]
+}
 
 
 @pytest.mark.parametrize("command", [line for line in COMMANDS if " zk-app:" in line])
-def test_every_image_that_is_built_is_the_one_that_runs(command):
+def test_documented_image_name_matches_the_deployment(command):
     image = next(word for word in shlex.split(command) if ":" in word)
-    assert image in {one["image"] for app in of_kind(OBJECTS, "Deployment") for one in containers(app)}
+    assert image in {
+        container["image"] for app in of_kind(OBJECTS, "Deployment") for container in containers(app)
+    }
 
 
 @pytest.mark.parametrize("path", sorted(K8S.rglob("*.yaml")), ids=lambda path: path.name)

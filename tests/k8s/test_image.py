@@ -1,4 +1,4 @@
-"""The image, built as a student would after an afternoon's work, and run as strictly as a cluster can."""
+"""These tests build the image from a folder with a student's own files and run it with minimal rights."""
 
 import filecmp
 import os
@@ -40,6 +40,7 @@ def engine():
 
 @pytest.fixture(scope="module")
 def image(engine, tmp_path_factory):
+    """Build the image from a copy of the project that also holds the files in ``WRITTEN``."""
     folder = tmp_path_factory.mktemp("afternoon") / "k8s_zk_template"
     unwanted = shutil.ignore_patterns(".git", ".venv", "__pycache__", ".*_cache", ".hypothesis")
     shutil.copytree(ROOT, folder, ignore=unwanted)
@@ -50,16 +51,17 @@ def image(engine, tmp_path_factory):
     built, _ = engine.images.build(path=str(folder), tag=TAG, rm=True)
     # The newest one stays: its layers are the next build's cache.
     for old in before:
-        with suppress(APIError):  # somebody else may be at it
+        with suppress(APIError):  # another test run may be using it
             if old.id != built.id:
                 engine.images.remove(str(old.id))
     return built
 
 
 def run(engine, image, *command, **options):
-    """As nobody in particular, on a file system that can't be written to, with no rights.
+    """Run a command as an ordinary user, without capabilities, on a read-only file system.
 
-    Not by ``containers.run(remove=True)``: that removes the container first and then reads what it printed.
+    Return its output. ``containers.run(remove=True)`` is not used, because it removes the container before
+    it reads the output.
     """
     strict = {"user": "1000", "tmpfs": {"/tmp": ""}, **options}
     container = engine.containers.run(
@@ -76,28 +78,28 @@ def run(engine, image, *command, **options):
     return output
 
 
-def test_a_script_of_ones_own_is_in_it_and_one_that_does_not_compile_stops_nobody(engine, image):
+def test_user_scripts_are_included_even_with_a_syntax_error(engine, image):
     assert run(engine, image, "python3", "my_demo.py") == "mine\n"
     with pytest.raises(ContainerError, match="SyntaxError"):
         run(engine, image, "python3", "unfinished.py")
 
 
 @pytest.mark.parametrize("script", sorted(path.name for path in ROOT.glob("demo_*.py")))
-def test_every_demo_is_in_it(engine, image, script):
+def test_every_demo_is_in_the_image(engine, image, script):
     assert script in run(engine, image, "python3", script, "--help")
 
 
-def test_a_test_of_ones_own_runs_in_it(engine, image):
+def test_user_tests_run_in_the_image(engine, image):
     assert "1 passed" in run(engine, image, "pytest", "-q", "-W", "error")
 
 
-def test_nothing_else_of_the_folder_is_in_it(engine, image):
+def test_no_other_files_are_in_the_image(engine, image):
     scripts = {path.name for path in ROOT.glob("*.py")} | {name for name in WRITTEN if name.endswith(".py")}
     found = set(run(engine, image, "ls", "-A", "/app").split())
     assert found - {"__pycache__"} == {"app", "requirements.txt", "requirements.lock"} | scripts
 
 
-def test_all_that_the_worker_needs_is_there_and_compiled(engine, image):
+def test_worker_modules_are_importable_and_precompiled(engine, image):
     look = """
 import importlib.util, pathlib
 sources = list(pathlib.Path("/app/app").rglob("*.py"))
@@ -105,11 +107,11 @@ bare = [str(one) for one in sources if not pathlib.Path(importlib.util.cache_fro
 import app.worker, app.web.site
 print(len(sources) > 50, bare)
 """
-    said = run(engine, image, "python3", "-W", "error", "-W", r"ignore:\s*Eventlet", "-c", look)
-    assert said == "True []\n"
+    output = run(engine, image, "python3", "-W", "error", "-W", r"ignore:\s*Eventlet", "-c", look)
+    assert output == "True []\n"
 
 
-def test_it_is_small_runs_as_user_1000_and_hears_signals_itself(engine, image):
+def test_image_is_small_runs_as_user_1000_and_uses_no_shell(engine, image):
     config = image.attrs["Config"]
     assert config["User"] == "1000:1000"
     assert config["WorkingDir"] == "/app"
@@ -120,7 +122,7 @@ def test_it_is_small_runs_as_user_1000_and_hears_signals_itself(engine, image):
 
 
 def status_when_told_to_end(worker, said):
-    """As soon as it has said that."""
+    """Stop the container as soon as its log contains ``said``, and return its exit status."""
     try:
         eventually(lambda: said in worker.logs(), 60)
         worker.stop(timeout=20)
@@ -129,7 +131,7 @@ def status_when_told_to_end(worker, said):
         worker.remove(force=True)
 
 
-def test_a_worker_without_zookeeper_says_so_and_ends_when_told_to(engine, image):
+def test_worker_without_zookeeper_logs_it_and_stops_on_sigterm(engine, image):
     worker = engine.containers.run(
         image.id or "",
         environment={"ZK_HOSTS": "127.0.0.1:1"},
@@ -141,7 +143,7 @@ def test_a_worker_without_zookeeper_says_so_and_ends_when_told_to(engine, image)
     assert status_when_told_to_end(worker, b"127.0.0.1:1") == 0
 
 
-def test_a_worker_that_still_imports_ends_when_told_to(engine, image):
+def test_worker_stops_on_sigterm_during_imports(engine, image):
     slow = "import sys, runpy; sys.path.insert(0, '/tmp'); runpy.run_module('app', run_name='__main__')"
     stuck = "print('importing', flush=True); import time; time.sleep(60)"
     command = ["sh", "-c", f'echo "{stuck}" > /tmp/eventlet.py; exec python3 -c "{slow}"']
@@ -149,15 +151,15 @@ def test_a_worker_that_still_imports_ends_when_told_to(engine, image):
     assert status_when_told_to_end(worker, b"importing") == 143
 
 
-def test_the_dockerfile_names_no_machine_and_no_builder():
+def test_dockerfile_needs_no_specific_platform_or_builder():
     text = Path(ROOT / "Dockerfile").read_text(encoding="utf-8")
     assert "# syntax=" not in text
     assert "--mount" not in text
     assert "--platform" not in text
 
 
-def test_one_seed_is_one_run_on_this_python_and_on_the_images(engine, image, tmp_path):
-    """Byte for byte: the histories of the worlds, and of the demos with what they say on the screen."""
+def test_seed_gives_the_same_run_on_the_host_and_in_the_image(engine, image, tmp_path):
+    """The simulator's histories and the demos' histories and output must match byte for byte."""
 
     here, there = tmp_path / "here", tmp_path / "there"
     there.mkdir()

@@ -1,4 +1,4 @@
-"""What no schema sees: that the objects fit each other, and the code."""
+"""These tests check what no schema can: that the manifests agree with each other and with the code."""
 
 import re
 from pathlib import Path
@@ -48,13 +48,17 @@ def zookeeper(objects):
 
 
 def chosen(objects, selector):
-    """The workloads whose pods fit."""
+    """Return the workloads whose pods match the selector."""
     wanted = {name: value for name, value in selector.items() if GIVEN_LATER.get(name) != value}
-    return [one for one in workloads(objects) if wanted and wanted.items() <= labels_of_pods(one).items()]
+    return [
+        workload
+        for workload in workloads(objects)
+        if wanted and wanted.items() <= labels_of_pods(workload).items()
+    ]
 
 
 def ports_of(workload):
-    """By number and by name."""
+    """Return a workload's container ports, keyed both by number and by name."""
     ports = [port for container in containers(workload) for port in container.get("ports", [])]
     return {known: port["containerPort"] for port in ports for known in (port["containerPort"], port["name"])}
 
@@ -62,9 +66,9 @@ def ports_of(workload):
 # -- labels and ports --
 
 
-def test_every_selector_chooses_pods_that_there_are(objects):
+def test_every_selector_matches_a_workload(objects):
     selectors = list(everything(objects, lambda name: name in ("labelSelector", "podSelector")))
-    selectors += [one["spec"]["selector"] for one in of_kind(objects, "PodDisruptionBudget")]
+    selectors += [budget["spec"]["selector"] for budget in of_kind(objects, "PodDisruptionBudget")]
     assert len(selectors) >= 6
     for selector in selectors:
         assert chosen(objects, selector["matchLabels"]), selector
@@ -75,14 +79,14 @@ def test_every_workload_owns_the_pods_of_its_template(objects):
         assert workload["spec"]["selector"]["matchLabels"] == labels_of_pods(workload)
 
 
-def test_every_service_leads_to_a_port_that_its_pods_listen_on(objects):
+def test_every_service_targets_a_port_of_its_pods(objects):
     for service in of_kind(objects, "Service"):
         (workload,) = chosen(objects, service["spec"]["selector"])
         for port in service["spec"]["ports"]:
             assert port.get("targetPort", port["port"]) in ports_of(workload), key(service)
 
 
-def test_every_policy_lets_pods_through_to_ports_that_they_listen_on(objects):
+def test_network_policies_name_only_ports_that_pods_listen_on(objects):
     checked = 0
     for policy in of_kind(objects, "NetworkPolicy"):
         (own,) = chosen(objects, policy["spec"]["podSelector"]["matchLabels"])
@@ -96,7 +100,7 @@ def test_every_policy_lets_pods_through_to_ports_that_they_listen_on(objects):
     assert checked == 2
 
 
-def test_a_worker_reaches_what_it_needs_and_only_its_page_is_reached(objects):
+def test_worker_network_policy_allows_only_needed_traffic(objects):
     policy = find(objects, "NetworkPolicy", "zk-app")["spec"]
     leads_to = {"zookeeper": set(), "zk-app": set(), None: set()}
     for rule in policy["egress"]:
@@ -109,7 +113,7 @@ def test_a_worker_reaches_what_it_needs_and_only_its_page_is_reached(objects):
     assert leads_to == {"zookeeper": {2181}, "zk-app": {settings.DEFAULT_PORT}, None: names | api}
 
 
-def test_the_network_lets_in_clients_and_peers_and_nobody_else(objects):
+def test_zookeeper_network_policy_admits_only_workers_and_peers(objects):
     clients, servers = ({"podSelector": {"matchLabels": {"app": app}}} for app in ("zk-app", "zookeeper"))
     assert find(objects, "NetworkPolicy", "zookeeper")["spec"] == {
         **servers,
@@ -121,7 +125,7 @@ def test_the_network_lets_in_clients_and_peers_and_nobody_else(objects):
     }
 
 
-def test_what_the_notes_name_keeps_its_name(objects, app):
+def test_names_used_in_the_course_notes_are_unchanged(objects, app):
     master = find(objects, "Service", "master-service")["spec"]
     assert master["selector"] == {"app": "zk-app", "role": "master"}
     assert [(port["port"], port["targetPort"]) for port in master["ports"]] == [(80, 5000)]
@@ -158,19 +162,19 @@ def test_the_volume_and_the_claim_bind_each_other():
 def test_every_mount_has_its_volume_and_every_volume_its_mount(objects):
     for workload in workloads(objects):
         templates = workload["spec"].get("volumeClaimTemplates", [])
-        declared = {one["name"] for one in pod(workload).get("volumes", [])}
-        declared |= {one["metadata"]["name"] for one in templates}
-        mounted = {mount["name"] for one in containers(workload) for mount in one.get("volumeMounts", [])}
+        declared = {item["name"] for item in pod(workload).get("volumes", [])}
+        declared |= {item["metadata"]["name"] for item in templates}
+        mounted = {mount["name"] for item in containers(workload) for mount in item.get("volumeMounts", [])}
         assert mounted == declared, key(workload)
 
 
-def test_every_claim_that_a_pod_names_is_there(objects):
-    claims = {one["metadata"]["name"] for one in of_kind(objects, "PersistentVolumeClaim")}
+def test_every_claim_that_a_pod_names_exists(objects):
+    claims = {claim["metadata"]["name"] for claim in of_kind(objects, "PersistentVolumeClaim")}
     named = everything(objects, lambda name: name == "persistentVolumeClaim")
-    assert {one["claimName"] for one in named} == claims
+    assert {claim["claimName"] for claim in named} == claims
 
 
-def test_a_worker_can_write_where_it_does_and_nowhere_else(app, monkeypatch):
+def test_worker_can_write_only_to_its_data_folders_and_tmp(app, monkeypatch):
     monkeypatch.setattr(settings, "_writable", lambda name, text: Path(text))
     local = WorkerSettings.from_environment(environment(pod(app)["containers"][0]))
     (worker,) = pod(app)["containers"]
@@ -189,18 +193,18 @@ def test_zookeeper_keeps_all_that_it_writes_on_its_volume(zookeeper):
     assert "storageClassName" not in template["spec"], "the default class, whatever its name"
 
 
-def test_only_the_giving_away_of_the_folder_is_roots(app):
-    (giving,) = pod(app)["initContainers"]
-    assert giving["command"] == ["chown", "1000:1000", "/shared"]
-    assert giving["securityContext"]["capabilities"] == {"drop": ["ALL"], "add": ["CHOWN"]}
-    assert [mount["mountPath"] for mount in giving["volumeMounts"]] == ["/shared"]
+def test_init_container_only_changes_the_shared_folders_owner(app):
+    (init_container,) = pod(app)["initContainers"]
+    assert init_container["command"] == ["chown", "1000:1000", "/shared"]
+    assert init_container["securityContext"]["capabilities"] == {"drop": ["ALL"], "add": ["CHOWN"]}
+    assert [mount["mountPath"] for mount in init_container["volumeMounts"]] == ["/shared"]
 
 
-# -- who it is, and what it may do --
+# -- identity and permissions --
 
 
 def unrestricted(spec, container):
-    """Where a container falls short of "restricted" (Kubernetes' documentation, "Pod Security Standards")."""
+    """Return the rules of the "restricted" Pod Security Standard that a container breaks."""
     own, pods = container["securityContext"], spec.get("securityContext", {})
     both = {**pods, **own}
     volumes = {kind for volume in spec.get("volumes", []) for kind in volume if kind != "name"}
@@ -219,7 +223,7 @@ def unrestricted(spec, container):
     return {rule for rule, kept in fits.items() if not kept}
 
 
-def test_all_is_restricted_but_for_the_one_that_gives_the_folder_away(objects):
+def test_only_the_init_container_breaks_the_restricted_standard(objects):
     short = {
         container["name"]: rules
         for workload in workloads(objects)
@@ -232,12 +236,12 @@ def test_all_is_restricted_but_for_the_one_that_gives_the_folder_away(objects):
     assert zookeeper["automountServiceAccountToken"] is False, "it asks nothing of Kubernetes"
 
 
-def test_kubectl_exec_knows_which_container_is_meant(app):
+def test_worker_is_the_default_container_for_kubectl_exec(app):
     notes = app["spec"]["template"]["metadata"]["annotations"]
     assert notes["kubectl.kubernetes.io/default-container"] == pod(app)["containers"][0]["name"]
 
 
-def test_a_worker_may_do_exactly_what_its_code_does(objects):
+def test_role_grants_exactly_the_requests_that_the_code_makes(objects):
     code = (ROOT / "app/cluster/label.py").read_text(encoding="utf-8")
     used = {
         (verb.lower(), what)
@@ -251,13 +255,13 @@ def test_a_worker_may_do_exactly_what_its_code_does(objects):
     assert rule["apiGroups"] == [""]
 
 
-def test_nobody_but_the_label_talks_to_kubernetes():
+def test_only_the_label_module_calls_the_kubernetes_api():
     code = {path: path.read_text(encoding="utf-8") for path in (ROOT / "app").rglob("*.py")}
     users = [path for path, text in code.items() if re.search(r"/api/v1|/apis/", text)]
     assert users == [ROOT / "app/cluster/label.py"]
 
 
-def test_the_role_is_given_to_the_workers(objects):
+def test_role_is_bound_to_the_workers_service_account(objects):
     binding = find(objects, "RoleBinding")
     assert binding["roleRef"]["name"] == find(objects, "Role")["metadata"]["name"]
     namespace = find(built(), "PersistentVolume")["spec"]["claimRef"]["namespace"]
@@ -268,7 +272,7 @@ def test_the_role_is_given_to_the_workers(objects):
 # -- probes, settings, images --
 
 
-def test_every_probe_of_a_worker_asks_a_route_that_there_is(app):
+def test_every_worker_probe_uses_an_existing_route(app):
     client = probe_site(object()).test_client()
     (worker,) = pod(app)["containers"]
     probes = {name: worker[name]["httpGet"] for name in worker if name.endswith("Probe")}
@@ -285,7 +289,7 @@ def test_every_probe_of_a_worker_asks_a_route_that_there_is(app):
     assert {probe["path"] for probe in probes.values()} == rules
 
 
-def test_no_service_leads_strangers_to_the_probes(objects, app):
+def test_service_does_not_expose_the_probe_port(objects, app):
     service = find(objects, "Service", settings.SERVICE)["spec"]
     assert [port["targetPort"] for port in service["ports"]] == [settings.DEFAULT_PORT]
     assert str(settings.DEFAULT_PORT) != environment(pod(app)["containers"][0])["PROBE_PORT"]
@@ -302,7 +306,7 @@ def test_zookeeper_is_ready_with_a_quorum_and_alive_without(zookeeper):
     assert {"srvr", "ruok"} == set(words), "every word that a probe asks, and no other"
 
 
-def test_no_probe_outlives_the_time_that_it_is_given(objects):
+def test_probe_commands_end_before_the_probe_timeout(objects):
     for container in all_containers(objects):
         for probe in (container[name] for name in container if name.endswith("Probe")):
             if "exec" in probe:
@@ -312,14 +316,14 @@ def test_no_probe_outlives_the_time_that_it_is_given(objects):
             assert probe["timeoutSeconds"] <= max(probe.get("periodSeconds", 10), 2)
 
 
-def test_every_setting_that_a_worker_is_given_is_one_that_it_reads(app):
+def test_every_variable_of_a_worker_is_read_by_the_code(app):
     (worker,) = pod(app)["containers"]
     for variable in worker["env"]:
         assert f'"{variable["name"]}"' in APP_CODE, variable
-    given = {one["name"]: one["valueFrom"] for one in worker["env"] if "valueFrom" in one}
+    given = {entry["name"]: entry["valueFrom"] for entry in worker["env"] if "valueFrom" in entry}
     secret = given.pop("ZK_AUTH")["secretKeyRef"]
     assert secret == {"name": "zk-auth", "key": "ZK_AUTH", "optional": True}, "without it all is as before"
-    assert {name: one["fieldRef"]["fieldPath"] for name, one in given.items()} == {
+    assert {name: entry["fieldRef"]["fieldPath"] for name, entry in given.items()} == {
         "POD_NAME": "metadata.name",
         "POD_NAMESPACE": "metadata.namespace",
         "POD_IP": "status.podIP",
@@ -331,10 +335,10 @@ def test_workers_find_zookeeper_at_its_service(objects, app):
     hosts = environment(pod(app)["containers"][0])["ZK_HOSTS"]
     name, _, port = hosts.partition(":")
     assert hosts == settings.DEFAULT_ZK_HOSTS
-    assert [one["port"] for one in find(objects, "Service", name)["spec"]["ports"]] == [int(port)]
+    assert [entry["port"] for entry in find(objects, "Service", name)["spec"]["ports"]] == [int(port)]
 
 
-def test_the_servers_of_an_ensemble_are_its_pods(objects, zookeeper):
+def test_zoo_servers_lists_the_pods_of_the_statefulset(objects, zookeeper):
     (server,) = containers(zookeeper)
     headless = find(objects, "Service", zookeeper["spec"]["serviceName"])["spec"]
     listed = re.findall(r"server\.(\d+)=([\w.-]+):(\d+):(\d+);(\d+)", environment(server)["ZOO_SERVERS"])
@@ -353,7 +357,7 @@ def test_the_servers_of_an_ensemble_are_its_pods(objects, zookeeper):
     assert 'let "ZOO_MY_ID = ${HOSTNAME##*-} + 1"' in server["args"][0]
 
 
-def test_sessions_of_two_seconds_and_of_the_workers_are_allowed(zookeeper):
+def test_zookeeper_allows_two_second_and_default_sessions(zookeeper):
     environ = environment(containers(zookeeper)[0])
     longest = re.search(r"maxSessionTimeout=(\d+)", environ["ZOO_CFG_EXTRA"])
     assert longest
@@ -371,7 +375,7 @@ def test_zookeepers_heap_fits_well_into_its_limit(zookeeper):
     assert int(heap[1]) + int(environ["ZK_CLIENT_HEAP"]) + 100 <= limit, "zkCli.sh runs within it, too"
 
 
-def test_what_a_purge_leaves_fits_on_the_volume_and_a_full_one_leads_to_a_purge(zookeeper):
+def test_purged_data_fits_the_volume_and_a_full_volume_is_probed(zookeeper):
     (server,) = containers(zookeeper)
     environ = environment(server)
     set_to = dict(re.findall(r"(\w+)=(\d+)", environ["ZOO_CFG_EXTRA"]))
@@ -387,19 +391,22 @@ def test_what_a_purge_leaves_fits_on_the_volume_and_a_full_one_leads_to_a_purge(
     assert "stat -f -c '%a*%S' /data) >> 20" in server["livenessProbe"]["exec"]["command"][-1]
 
 
-def test_memory_is_asked_for_and_limited_and_the_processor_not(objects):
+def test_memory_has_requests_and_limits_and_cpu_has_no_limit(objects):
     found = {container["name"]: container["resources"] for container in all_containers(objects)}
-    assert {name: (its["requests"]["memory"], its["limits"]["memory"]) for name, its in found.items()} == {
+    assert {
+        name: (resources["requests"]["memory"], resources["limits"]["memory"])
+        for name, resources in found.items()
+    } == {
         "give-shared-to-app": ("16Mi", "64Mi"),
         "zk-app": ("96Mi", "700Mi"),
         "zookeeper": ("192Mi", "512Mi"),
     }
-    assert all("cpu" not in its["limits"] for its in found.values())
+    assert all("cpu" not in resources["limits"] for resources in found.values())
 
 
 def test_a_workers_own_disk_holds_all_uploads_that_are_admitted(app):
-    """Or the kubelet evicts the pod."""
-    folders = {one["name"]: one["emptyDir"] for one in pod(app)["volumes"] if "emptyDir" in one}
+    """Otherwise the kubelet would evict the pod."""
+    folders = {volume["name"]: volume["emptyDir"] for volume in pod(app)["volumes"] if "emptyDir" in volume}
     sizes = {name: mebibytes(folder["sizeLimit"]) for name, folder in folders.items()}
     whole = pod(app)["containers"][0]["resources"]["limits"]["ephemeral-storage"]
     log_mib = 64
@@ -407,7 +414,7 @@ def test_a_workers_own_disk_holds_all_uploads_that_are_admitted(app):
     assert sum(sizes.values()) + log_mib <= mebibytes(whole)
 
 
-def test_images_of_others_carry_a_version_and_ours_is_not_pulled(objects):
+def test_third_party_images_are_pinned_and_ours_is_not_pulled(objects):
     for container in all_containers(objects):
         _, _, tag = container["image"].rpartition(":")
         if container["image"] == "zk-app:latest":
@@ -417,18 +424,20 @@ def test_images_of_others_carry_a_version_and_ours_is_not_pulled(objects):
             assert re.fullmatch(r"[\w.-]*\d[\w.-]*", tag), container["image"]
 
 
-def test_a_worker_goes_only_when_another_has_come(app):
+def test_rollout_starts_a_new_worker_before_stopping_an_old_one(app):
     one_more_first = {"maxSurge": 1, "maxUnavailable": 0}
     assert app["spec"]["strategy"] == {"type": "RollingUpdate", "rollingUpdate": one_more_first}
 
 
-def test_pods_spread_where_they_can_and_start_where_they_can_not(app, zookeeper):
-    assert [one["whenUnsatisfiable"] for one in pod(app)["topologySpreadConstraints"]] == ["ScheduleAnyway"]
+def test_spreading_pods_is_preferred_but_not_required(app, zookeeper):
+    assert [constraint["whenUnsatisfiable"] for constraint in pod(app)["topologySpreadConstraints"]] == [
+        "ScheduleAnyway"
+    ]
     apart = pod(zookeeper)["affinity"]["podAntiAffinity"]
     assert set(apart) == {"preferredDuringSchedulingIgnoredDuringExecution"}
 
 
-def test_a_silent_node_loses_its_workers_at_once_and_keeps_its_server(app, zookeeper):
+def test_unreachable_node_evicts_workers_at_once_but_not_zookeeper(app, zookeeper):
     silent = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
     assert pod(app)["tolerations"] == [silent | {"tolerationSeconds": 0}]
     assert pod(zookeeper)["tolerations"] == [silent]

@@ -1,4 +1,4 @@
-"""What the overlays change, and that kustomize makes the same of them as these tests do."""
+"""These tests check what the overlays change, and that manifests.py builds them as kustomize does."""
 
 import shutil
 
@@ -10,43 +10,43 @@ from tests.k8s.manifests import FILES, K8S, OVERLAYS, built, containers, environ
 
 
 def by_key(objects):
-    return {key(one): one for one in objects}
+    return {key(manifest): manifest for manifest in objects}
 
 
 @pytest.mark.parametrize("folder", [".", *OVERLAYS])
-def test_all_four_files_are_in(folder):
+def test_every_kustomization_includes_the_four_base_files(folder):
     (plan,) = read(K8S / folder / "kustomization.yaml")
     names = [(K8S / folder / name).resolve() for name in plan["resources"]]
     assert names[: len(FILES)] == [K8S / name for name in FILES]
 
 
-def test_nothing_is_there_twice():
-    keys = [key(one) for one in built()]
+def test_no_object_is_defined_twice():
+    keys = [key(manifest) for manifest in built()]
     assert sorted(keys) == sorted(set(keys))
 
 
-def test_the_small_one_changes_the_number_of_servers_and_nothing_else():
-    whole, small = by_key(built()), by_key(built(K8S / "overlays/small"))
+def test_small_overlay_changes_only_the_number_of_servers():
+    base, small = by_key(built()), by_key(built(K8S / "overlays/small"))
     server = find(list(small.values()), "StatefulSet")
-    changed = [name for name in whole if whole[name] != small[name]]
+    changed = [name for name in base if base[name] != small[name]]
 
-    assert whole.keys() == small.keys()
+    assert base.keys() == small.keys()
     assert changed == [("StatefulSet", "zookeeper")]
     assert server["spec"]["replicas"] == 1
-    before = environment(containers(find(list(whole.values()), "StatefulSet"))[0])
+    before = environment(containers(find(list(base.values()), "StatefulSet"))[0])
     after = environment(containers(server)[0])
     assert {name for name in before if before[name] != after[name]} == {"ZOO_SERVERS"}
 
 
-def test_hardening_adds_a_rule_and_changes_nothing():
-    whole, hardened = by_key(built()), by_key(built(K8S / "hardening"))
-    added = {kind for kind, _ in hardened.keys() - whole.keys()}
+def test_hardening_only_adds_an_admission_policy():
+    base, hardened = by_key(built()), by_key(built(K8S / "hardening"))
+    added = {kind for kind, _ in hardened.keys() - base.keys()}
 
-    assert all(hardened[name] == whole[name] for name in whole)
+    assert all(hardened[name] == base[name] for name in base)
     assert added == {"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}
 
 
-def test_on_several_nodes_the_volume_is_one_that_all_of_them_reach():
+def test_multi_node_overlay_uses_shared_storage_and_a_registry():
     objects = built(K8S / "overlays/multi-node")
     claim = find(objects, "PersistentVolumeClaim")["spec"]
 
@@ -54,16 +54,16 @@ def test_on_several_nodes_the_volume_is_one_that_all_of_them_reach():
     assert "volumeName" not in claim
     assert claim["storageClassName"]
     assert claim["accessModes"] == ["ReadWriteMany"]
-    images = {one["image"] for one in containers(find(objects, "Deployment"))}
+    images = {container["image"] for container in containers(find(objects, "Deployment"))}
     assert len(images) == 1
     assert "/" in images.pop(), "from a registry that every node reaches"
 
 
 @pytest.mark.parametrize("folder", [".", *OVERLAYS])
-def test_kustomize_makes_the_same_of_it(folder):
+def test_real_kustomize_builds_the_same_objects(folder):
     if shutil.which("kubectl") is None:
         pytest.skip("no kubectl on this machine to compare with")
-    made = ended("kubectl", "kustomize", "--load-restrictor", "LoadRestrictionsNone", K8S / folder)
-    assert made.returncode == 0, made.stderr
-    objects = list(yaml.safe_load_all(made.stdout))
+    result = ended("kubectl", "kustomize", "--load-restrictor", "LoadRestrictionsNone", K8S / folder)
+    assert result.returncode == 0, result.stderr
+    objects = list(yaml.safe_load_all(result.stdout))
     assert by_key(objects) == by_key(built(K8S / folder))

@@ -1,4 +1,4 @@
-"""`make page`: one port that leads to the master, and to the next one; with a stand-in for kubectl."""
+"""These tests check that the port of `make page` follows the master. They use a fake kubectl."""
 
 import argparse
 import json
@@ -21,18 +21,19 @@ SOON_S = 60.0
 
 
 def pods(*names, ready=True, leaving=False):
-    """As kubectl lists those that have the label."""
-    went = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if leaving else {}
+    """Return kubectl's list of the pods that have the master label."""
+    deletion = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if leaving else {}
     conditions = [{"type": "Ready", "status": str(ready)}]
-    items = [{"metadata": {"name": name, **went}, "status": {"conditions": conditions}} for name in names]
+    items = [{"metadata": {"name": name, **deletion}, "status": {"conditions": conditions}} for name in names]
     return {"items": items}
 
 
 def listed(*names):
+    """Return a canned kubectl answer that lists these pods as masters."""
     return {"get pods -l app=zk-app,role=master -o json": {"output": json.dumps(pods(*names))}}
 
 
-def test_who_is_ready_and_stays_can_be_led_to():
+def test_only_ready_pods_that_are_not_terminating_are_masters():
     assert kubernetes_page.masters_in(pods("a", "b")) == {"a", "b"}
     assert kubernetes_page.masters_in(pods("a", ready=False)) == set()
     assert kubernetes_page.masters_in(pods("a", leaving=True)) == set()
@@ -52,12 +53,12 @@ def test_who_is_ready_and_stays_can_be_led_to():
         ({"a"}, {"a"}, None, "a"),  # its port-forward had failed: again
     ],
 )
-def test_who_has_just_got_the_label_is_led_to(masters, before, current, wanted):
+def test_newly_labelled_pod_is_chosen(masters, before, current, wanted):
     assert kubernetes_page.chosen(masters, before, current) == wanted
 
 
 def started(tools, *options):
-    """Its process, and the address that it names."""
+    """Start `lab page`, and return its process and the URL that it prints."""
     process = tools.start("page", *(options or ("--port", "0")))
     line = process.stdout.readline()
     assert line, process.communicate(timeout=SOON_S)[1]
@@ -82,7 +83,7 @@ def cluster(tools):
     return tools
 
 
-def test_it_follows_the_role_also_when_the_old_masters_pod_lives_on_with_its_label(cluster):
+def test_port_follows_a_new_master_while_the_old_keeps_its_label(cluster):
     _, url = started(cluster)
     assert answer_of(url) == "pod-a"
 
@@ -90,7 +91,7 @@ def test_it_follows_the_role_also_when_the_old_masters_pod_lives_on_with_its_lab
     until(lambda: answer_of(url) == "pod-b", cluster.commands)
 
 
-def test_a_class_looks_on_at_a_port_of_its_own(cluster):
+def test_shared_port_shows_the_page_and_refuses_uploads(cluster):
     process, _ = started(cluster, "--port", "0", "--share")
     words = process.stdout.readline()
     assert words.startswith("For the class, to vote:  http://")
@@ -103,13 +104,13 @@ def test_a_class_looks_on_at_a_port_of_its_own(cluster):
     assert httpx.post(f"{url}/upload", trust_env=False, verify=False).status_code == 403
 
 
-def test_it_leads_to_the_master_and_when_its_pod_is_gone_a_request_waits_for_the_next_one(cluster):
+def test_request_waits_for_the_next_master(cluster):
     process, url = started(cluster)
     assert answer_of(url) == "pod-a"
     cluster.answer(listed())
     (cluster.folder / "gone-pod-a").touch()
-    looks = len(cluster.commands())
-    until(lambda: len(cluster.commands()) > looks + 2, cluster.commands)
+    calls_before = len(cluster.commands())
+    until(lambda: len(cluster.commands()) > calls_before + 2, cluster.commands)
 
     with socket.create_connection(("127.0.0.1", int(url.rpartition(":")[2])), 5) as waiting:
         waiting.sendall(b"GET / HTTP/1.1\r\nHost: here\r\n\r\n")
@@ -126,17 +127,17 @@ def test_it_leads_to_the_master_and_when_its_pod_is_gone_a_request_waits_for_the
     assert re.findall("lab: (.+) leads$", errors, re.M) == ["pod-a", "pod-b"]
 
 
-def test_a_cluster_that_does_not_answer_for_a_moment_is_waited_for(cluster):
+def test_forwarding_survives_a_brief_api_outage(cluster):
     process, url = started(cluster)
     cluster.answer({"get pods": {"status": 1, "errors": "connection refused\n"}})
-    looks = len(cluster.commands())
-    until(lambda: len(cluster.commands()) > looks + 1, cluster.commands)
+    calls_before = len(cluster.commands())
+    until(lambda: len(cluster.commands()) > calls_before + 1, cluster.commands)
 
     assert answer_of(url) == "pod-a"
     assert process.poll() is None
 
 
-def test_another_cluster_can_be_named_and_a_taken_port_gives_way_to_the_next_one(cluster):
+def test_context_is_passed_on_and_a_taken_port_is_skipped(cluster):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         wanted = taken.getsockname()[1]
         process, url = started(cluster, "--port", str(wanted), "--context", "kind-kind")
@@ -147,7 +148,7 @@ def test_another_cluster_can_be_named_and_a_taken_port_gives_way_to_the_next_one
     assert all("--context kind-kind" in line for line in cluster.commands())
 
 
-def test_where_nothing_is_deployed_it_says_what_to_do(cluster):
+def test_missing_deployment_is_reported_with_a_remedy(cluster):
     cluster.cluster(applied=[])
     status, output, errors = cluster.run("page")
 
@@ -157,7 +158,7 @@ def test_where_nothing_is_deployed_it_says_what_to_do(cluster):
     assert errors.count("\n") == 1
 
 
-def test_where_nobody_gets_the_label_it_says_where_to_look(cluster, monkeypatch):
+def test_missing_master_label_is_reported_with_a_remedy(cluster, monkeypatch):
     cluster.answer(listed())
     monkeypatch.setenv("PATH", str(cluster.bin))
     monkeypatch.setattr(kubernetes_page, "FIRST_MASTER_S", 0.5)
@@ -168,13 +169,13 @@ def test_where_nobody_gets_the_label_it_says_where_to_look(cluster, monkeypatch)
         kubernetes_page.page(argparse.Namespace(context="minikube", port=0, share=False), Interrupts())
 
 
-def test_ctrl_c_ends_it_and_its_port_forward(cluster):
+def test_ctrl_c_also_stops_the_port_forward(cluster):
     process, _ = started(cluster)
     process.send_signal(signal.SIGINT)
     _, errors = process.communicate(timeout=SOON_S)
 
     assert process.returncode == 0
     assert "Traceback" not in errors
-    forwards = [str(one["pid"]) for one in cluster.asked() if "port-forward" in one["asked"]]
+    forwards = [str(call["pid"]) for call in cluster.asked() if "port-forward" in call["asked"]]
     assert forwards
     assert not {*map(int, forwards)} & running_processes().keys()

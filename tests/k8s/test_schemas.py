@@ -1,4 +1,4 @@
-"""Every object fits the schema that Kubernetes publishes, with no field that it doesn't know."""
+"""These tests validate every object against the Kubernetes schemas, and reject unknown fields."""
 
 import importlib
 import os
@@ -10,7 +10,7 @@ from tests.k8s.manifests import K8S, OVERLAYS, built
 
 # From the oldest that anybody should still run to the newest that the schemas know.
 VERSIONS = ("1.28", "1.37")
-# What k8s/hardening adds is there from this one on.
+# The first version that has the kinds that k8s/hardening adds.
 ADMISSION_POLICIES_SINCE = "1.30"
 
 
@@ -18,7 +18,9 @@ ADMISSION_POLICIES_SINCE = "1.30"
 def schemas():
     try:
         found = importlib.import_module("kubernetes_validate.utils")
-        found.schema_contents = cache(found.schema_contents)  # megabytes, read anew for each object
+        found.schema_contents = cache(
+            found.schema_contents
+        )  # megabytes, otherwise read again for each object
         return found
     except ModuleNotFoundError:
         if os.environ.get("CI") or os.environ.get("REQUIRE_DOCKER") == "1":
@@ -29,7 +31,7 @@ def schemas():
 @pytest.mark.parametrize("version", VERSIONS)
 def test_every_object_fits_the_schemas_strictly(version, schemas):
     seen = []
-    for manifest in (one for folder in (".", *OVERLAYS) for one in built(K8S / folder)):
+    for manifest in (candidate for folder in (".", *OVERLAYS) for candidate in built(K8S / folder)):
         is_known = "Admission" not in manifest["kind"] or version >= ADMISSION_POLICIES_SINCE
         if manifest not in seen and is_known:  # overlays change little
             seen.append(manifest)
@@ -37,7 +39,7 @@ def test_every_object_fits_the_schemas_strictly(version, schemas):
     assert len(seen) > len(built())
 
 
-def test_no_newer_schema_is_left_out(schemas):
+def test_newest_available_schema_is_tested(schemas):
     assert schemas.latest_version().startswith(VERSIONS[-1])
 
 

@@ -1,4 +1,4 @@
-"""Real servers, killed and cut: one ensemble per module and backend, mended after every test."""
+"""These fixtures start one real ensemble per module and backend, and heal its faults after each test."""
 
 import os
 import time
@@ -14,7 +14,7 @@ from tests.prerequisites import require_zookeeper
 
 
 def need(backend, image=docker_engine.IMAGE):
-    """Skip, with the reason, where this machine can't run the backend (or fail, if it was promised)."""
+    """Skip the test if this machine cannot run the backend, or fail if the backend is required."""
     require_zookeeper()
     try:
         if backend == "docker":

@@ -1,4 +1,4 @@
-"""A `python -m lab` of its own for one test, what it may leave behind, and questions to a `lab up`."""
+"""These helpers run `python -m lab` for one test, find what it leaves behind, and query a `lab up`."""
 
 import json
 import os
@@ -21,12 +21,12 @@ from tests.commands import surroundings
 from tests.conftest import ROOT, until
 from tests.processes import running_processes
 
-RUN_S = 200  # patience costs nothing
+RUN_S = 200  # a long timeout does not slow down a passing test
 NEW_MASTER_S = 60.0
 
 
 class Supervisor:
-    """A `python -m lab` of its own, with a directory of its own for temporary files."""
+    """A runner of `python -m lab` commands, with its own directory for temporary files."""
 
     def __init__(self, directory):
         self.directory = directory
@@ -52,7 +52,7 @@ class Supervisor:
         return process.returncode, output, errors
 
     def leftovers(self):
-        """Temporary files, processes and containers that are still there."""
+        """Return the temporary files, processes and containers that still exist."""
         left = [str(path) for path in self.directory.iterdir()]
         left += [line for line in running_processes().values() if str(self.directory) in line]
         return left + [name for process in self._started for name in of_engine(process.pid)]
@@ -65,7 +65,7 @@ class Supervisor:
 
 
 def of_engine(pid):
-    """Containers and networks that a supervisor has made."""
+    """Return the names of the containers and networks that the process ``pid`` created."""
     label = {"label": f"{docker_engine.LABEL}={pid}"}
     try:
         engine = docker_engine.connect()
@@ -92,7 +92,7 @@ def supervisor():
 
 
 class Running:
-    """A `lab up --json` that is ready: its announcement, and what it says on standard error."""
+    """A `lab up --json` that is ready, with its JSON announcement and its lines of standard error."""
 
     def __init__(self, process):
         self.process = process
@@ -111,6 +111,7 @@ class Running:
             self.said.append(line.rstrip())
 
     def until_said(self, words):
+        """Wait for a line of standard error that contains the words, and return it."""
         until(lambda: any(words in line for line in self.said), lambda: self.said)
         return next(line for line in self.said if words in line)
 
@@ -119,31 +120,31 @@ class Running:
         return [int(worker["pid"]) for worker in self.announced["workers"]]
 
     def pid_of(self, pod):
-        """Of its process now, by the last word on that."""
+        """Return a worker's current process id, taking restarts into account."""
         first = [worker["pid"] for worker in self.announced["workers"] if worker["pod"] == pod]
         again = [line for line in self.said if f"{pod} is started again" in line]
         return int([*first, *again][-1].rpartition(" ")[2]) if again else first[0]
 
     def who(self, url=""):
-        """The worker that answers, once it is ready: its name and its role."""
+        """Wait until the worker at the URL is ready, and return its name and role."""
 
         def told():
-            said = answer(f"{url or self.url}/readyz")
-            return said.status_code == 200 and said.json()
+            response = answer(f"{url or self.url}/readyz")
+            return response.status_code == 200 and response.json()
 
         return until(told, lambda: self.said)
 
     def master(self):
-        """The name of who leads, as the page's port leads there."""
-        return until(lambda: (its := self.who())["role"] == "master" and its["pod"], lambda: self.said)
+        """Wait until the page's port reaches the master, and return the master's name."""
+        return until(lambda: (worker := self.who())["role"] == "master" and worker["pod"], lambda: self.said)
 
     def wait_whole(self):
-        """Until every worker is ready, in case that a test before has ended one."""
+        """Wait until every worker is ready, because an earlier test may have killed one."""
         urls = [f"{worker['url']}/readyz" for worker in self.announced["workers"]]
         until(lambda: all(answer(url).status_code == 200 for url in urls), lambda: self.said)
 
     def end(self, signum=signal.SIGTERM):
-        """Its status."""
+        """Send the signal and return the exit status."""
         self.process.send_signal(signum)
         status = self.process.wait(RUN_S)
         self._listener.join(RUN_S)
@@ -151,6 +152,7 @@ class Running:
 
 
 def answer(url):
+    """Return the response to a GET request, retrying after transport errors."""
     deadline = time.monotonic() + NEW_MASTER_S
     while True:
         try:

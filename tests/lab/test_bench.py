@@ -1,4 +1,4 @@
-"""The bench runs to its end and fills every part. How fast it is, is not for a test to say."""
+"""These tests check that the benchmark finishes and reports every section. They do not judge speed."""
 
 import json
 from xml.etree import ElementTree
@@ -28,23 +28,23 @@ SERIES = {
 
 @pytest.fixture(scope="module")
 def results(tmp_path_factory):
-    """What one look at everything printed, and the folder that it has made."""
+    """Run the whole benchmark once, and return its JSON report and its output folder."""
     pytest.importorskip("matplotlib", reason="the folder's chart needs matplotlib, of requirements-dev.txt")
     folder = tmp_path_factory.mktemp("bench") / "results"
-    ran = python("-m", "proof", "bench", "--samples", "3", "--json", "--into", folder, timeout=580)
-    assert ran.returncode in (0, BUSY), f"{ran.stdout}\n{ran.stderr}"
-    told = json.loads(ran.stdout)
-    assert (ran.returncode == BUSY) == bool(told["left_out"])
-    return told, folder
+    result = python("-m", "proof", "bench", "--samples", "3", "--json", "--into", folder, timeout=580)
+    assert result.returncode in (0, BUSY), f"{result.stdout}\n{result.stderr}"
+    report = json.loads(result.stdout)
+    assert (result.returncode == BUSY) == bool(report["left_out"])
+    return report, folder
 
 
 def assert_all(measured, expected, told):
-    """All of it, but for what a machine was too busy for, where the bench says so."""
+    """Assert that everything was measured, unless the report says that the machine was too busy."""
     assert measured == expected or (told["left_out"] and measured < expected), told["left_out"]
 
 
-def test_every_operation_has_its_floor_its_ratio_and_the_notes_beside_it(results):
-    """Which say what they lose."""
+def test_every_operation_has_a_floor_a_ratio_and_a_naive_timing(results):
+    """Each row of the naive version also says what that version loses."""
     rows = {row["operation"]: row for row in results[0]["rows"]}
     assert_all(set(rows), ROWS, results[0])
     for row in rows.values():
@@ -55,11 +55,11 @@ def test_every_operation_has_its_floor_its_ratio_and_the_notes_beside_it(results
         assert (row["notes_ms"] is None) == (not row["notes"]) == is_a_yardstick
 
 
-def test_every_growth_has_points_an_exponent_and_what_limits_it(results):
+def test_every_growth_curve_has_points_an_exponent_and_a_limit(results):
     growths = {growth["title"]: growth for growth in results[0]["growth"]}
     assert_all(set(growths), set(SERIES), results[0])
     for title, growth in growths.items():
-        assert {one["of"] for one in growth["series"]} == SERIES[title]
+        assert {series["of"] for series in growth["series"]} == SERIES[title]
         assert growth["limit"]
         for series in growth["series"]:
             assert len(series["points"]) == 3
@@ -68,16 +68,16 @@ def test_every_growth_has_points_an_exponent_and_what_limits_it(results):
             assert series["off_by"] >= 1
 
 
-def test_the_worker_has_its_figures(results):
+def test_worker_figures_are_reported_against_their_targets(results):
     figures = results[0]["worker"]
     assert_all({figure["unit"] for figure in figures}, {"s", "MiB", "%", "", "x"}, results[0])
     assert all(figure["over"] == (round(figure["value"], 2) > figure["target"]) for figure in figures)
 
 
-def test_the_folder_has_the_same_as_json_and_as_a_chart(results):
-    told, folder = results
-    assert json.loads((folder / "bench.json").read_text(encoding="utf-8")) == told
+def test_output_folder_has_the_report_as_json_and_as_a_chart(results):
+    report, folder = results
+    assert json.loads((folder / "bench.json").read_text(encoding="utf-8")) == report
     chart = ElementTree.fromstring((folder / "bench.svg").read_text(encoding="utf-8"))
     words = {node.text for node in chart.iter("{http://www.w3.org/2000/svg}text")}
-    parts = [row["operation"] for row in told["rows"]] + [growth["title"] for growth in told["growth"]]
+    parts = [row["operation"] for row in report["rows"]] + [growth["title"] for growth in report["growth"]]
     assert set(parts) <= words

@@ -1,4 +1,4 @@
-"""A short chaos run on real workers and servers: it holds, and it says what it did."""
+"""These tests check the verdict and the report of a short chaos run on real workers and servers."""
 
 import json
 import signal
@@ -22,13 +22,13 @@ CHAOS = [sys.executable, "-m", "proof", "chaos"]
 @pytest.fixture(scope="module")
 def report():
     """The JSON report of one run that ended with a verdict."""
-    done = ended(*CHAOS, "--minutes", "0.3", "--seed", "4", "--json", timeout=580)
-    if done.returncode == IN_DOUBT:
-        raise InconclusiveRunError(done.stdout + done.stderr)
-    assert done.returncode in (0, 1), done.stdout + done.stderr
-    assert done.stdout, done.stderr
-    parsed = json.loads(done.stdout)
-    assert parsed["verdict"] == ("violated" if done.returncode else "held")
+    result = ended(*CHAOS, "--minutes", "0.3", "--seed", "4", "--json", timeout=580)
+    if result.returncode == IN_DOUBT:
+        raise InconclusiveRunError(result.stdout + result.stderr)
+    assert result.returncode in (0, 1), result.stdout + result.stderr
+    assert result.stdout, result.stderr
+    parsed = json.loads(result.stdout)
+    assert parsed["verdict"] == ("violated" if result.returncode else "held")
     return parsed
 
 
@@ -50,9 +50,9 @@ def test_the_run_injects_faults(report):
 
 def test_an_interrupted_run_leaves_no_process_behind(tmp_path):
     log = tmp_path / "log"
-    with log.open("w") as said:
+    with log.open("w") as output:
         command = [*CHAOS, "--minutes", "5", "--seed", "1"]
-        process = subprocess.Popen(command, cwd=ROOT, stdout=said, stderr=said, start_new_session=True)
+        process = subprocess.Popen(command, cwd=ROOT, stdout=output, stderr=output, start_new_session=True)
     until(lambda: len(workers_of(process.pid)) == 5 or process.poll() is not None, log.read_text, 120)
     assert process.poll() is None, log.read_text()
     pids = workers_of(process.pid)
@@ -62,7 +62,7 @@ def test_an_interrupted_run_leaves_no_process_behind(tmp_path):
 
 
 def workers_of(parent):
-    """The worker processes of a run: its grandchildren, since the servers are its own."""
+    """Return the pids of a run's workers. They are its grandchildren, because it starts its own servers."""
     found = ended("ps", "-eo", "pid=,ppid=,args=", check=True).stdout.splitlines()
     rows = {pid: (ppid, args) for pid, ppid, args in (line.split(None, 2) for line in found)}
     workers = [(pid, ppid) for pid, (ppid, args) in rows.items() if "proof.chaos.chaos_worker" in args]

@@ -1,4 +1,4 @@
-"""`make check`: each line is right, or has its remedy; nothing is changed."""
+"""These tests check that `make check` changes nothing and prints a remedy for each problem."""
 
 import socket
 from threading import Thread
@@ -13,8 +13,8 @@ from tests.k8s.conftest import Tools, tools  # noqa: F401 (a fixture)
 from tests.k8s.fake_tool import HERE
 
 NO_ENGINE, NO_RIGHT = (
-    {"broken": {HERE: said}}
-    for said in (
+    {"broken": {HERE: message}}
+    for message in (
         "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?",
         "permission denied while trying to connect to the Docker daemon socket",
     )
@@ -22,12 +22,13 @@ NO_ENGINE, NO_RIGHT = (
 
 
 def looked(tools: Tools, **environ: str) -> dict[str, tuple[str, str]]:  # noqa: F811
-    _, said, errors = tools.run("check", DOCKER_HOST="unix:///nowhere/docker.sock", **environ)
+    """Run `lab check`, and return the (mark, line) of each item by its name."""
+    _, output, errors = tools.run("check", DOCKER_HOST="unix:///nowhere/docker.sock", **environ)
     assert errors == ""
-    return {line.split()[1]: (line.split()[0], line) for line in said.splitlines()}
+    return {line.split()[1]: (line.split()[0], line) for line in output.splitlines()}
 
 
-def test_where_all_is_there_no_line_has_a_remedy(tools):  # noqa: F811
+def test_complete_setup_needs_no_remedy(tools):  # noqa: F811
     tools.install("minikube", "kubectl", "docker")
     before = tools.cluster()
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -41,13 +42,14 @@ def test_where_all_is_there_no_line_has_a_remedy(tools):  # noqa: F811
 
 
 def answer_once(server):
+    """Answer one request as a ZooKeeper follower would."""
     connection, _ = server.accept()
     with connection:
         connection.recv(4)
         connection.sendall(b"Mode: follower\n")
 
 
-def test_zk_hosts_that_names_nobody_is_to_be_unset(tools):  # noqa: F811
+def test_unreachable_zk_hosts_gets_the_advice_to_unset_it(tools):  # noqa: F811
     with nobody_listens() as port:
         mark, line = looked(tools, ZK_HOSTS=f"127.0.0.1:{port}")["ZooKeeper"]
     assert mark == "help"
@@ -65,7 +67,7 @@ def test_zk_hosts_that_names_nobody_is_to_be_unset(tools):  # noqa: F811
         ("minikube kubectl", {"runtime": "containerd"}, "minikube", "start --container-runtime=docker"),
     ],
 )
-def test_what_is_missing_has_a_remedy(tools, there, cluster, what, remedy):  # noqa: F811
+def test_missing_prerequisite_has_a_remedy(tools, there, cluster, what, remedy):  # noqa: F811
     tools.install(*there.split())
     tools.cluster(**cluster)
     mark, line = looked(tools)[what]
@@ -73,8 +75,8 @@ def test_what_is_missing_has_a_remedy(tools, there, cluster, what, remedy):  # n
     assert remedy in line
 
 
-def test_before_the_packages_are_there_docker_itself_is_asked(monkeypatch):
-    """As in a new clone: `make demo` brings the package that finds the engine."""
+def test_docker_command_is_asked_when_the_sdk_is_missing(monkeypatch):
+    """In a new clone the Docker SDK is missing until `make demo` installs it."""
     monkeypatch.delenv("ZK_HOSTS", raising=False)
     monkeypatch.setattr(check, "find_spec", lambda name: None)
     monkeypatch.setattr(check, "LOOKS", {"docker": None})
@@ -84,10 +86,10 @@ def test_before_the_packages_are_there_docker_itself_is_asked(monkeypatch):
     assert check.zookeeper().remedy == "docker: no engine: start Docker"
 
 
-def test_on_windows_every_line_comes():
-    done = on_windows("-m", "lab", "check")
-    assert (done.stdout.count("\n"), done.stderr) == (7, "")
-    assert "the demos and `lab` will be simulated: on Windows, servers" in done.stdout
+def test_all_lines_are_printed_on_windows():
+    result = on_windows("-m", "lab", "check")
+    assert (result.stdout.count("\n"), result.stderr) == (7, "")
+    assert "the demos and `lab` will be simulated: on Windows, servers" in result.stdout
 
 
 def test_a_minikube_that_was_never_started_needs_no_remedy(tools):  # noqa: F811
@@ -98,18 +100,18 @@ def test_a_minikube_that_was_never_started_needs_no_remedy(tools):  # noqa: F811
     assert "make deploy" in line
 
 
-def test_a_taken_port_is_said(tools):  # noqa: F811
+def test_taken_port_is_reported(tools):  # noqa: F811
     with socket.socket() as taken:
         taken.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             taken.bind(("127.0.0.1", 8080))
             taken.listen()
         except OSError:
-            pass  # somebody else has it, which is as good
+            pass  # another process holds the port, which serves as well
         assert "is taken" in looked(tools)["port"][1]
 
 
-def test_a_deployment_that_fails_says_that_no_engine_answers(tools):  # noqa: F811
+def test_failed_deploy_reports_that_docker_is_not_running(tools):  # noqa: F811
     tools.install("minikube", "kubectl", "docker")
     tools.cluster(running=False, **NO_ENGINE)
     tools.answer(

@@ -1,4 +1,4 @@
-"""`python -m lab` as a user runs it: what it says, how it ends, and that nothing survives it."""
+"""These tests check the output, the exit status and the cleanup of `python -m lab`."""
 
 import json
 import os
@@ -19,6 +19,7 @@ from tests.lab.supervisor import RUN_S, of_engine
 
 
 def announced(process):
+    """Return the JSON line that the process prints when it is ready."""
     line = process.stdout.readline()
     assert line, process.communicate(timeout=RUN_S)[1]
     return json.loads(line)
@@ -37,7 +38,7 @@ time.sleep(60)
 ONE = ("--servers", "1")
 
 
-def test_run_shows_its_command_the_servers_and_ends_with_its_status(lab, backend):
+def test_run_passes_zk_hosts_and_returns_the_commands_status(lab, backend):
     script = 'test -S "$LAB_CONTROL" && echo $ZK_HOSTS; exit 7'
     status, output, errors = lab.run("run", *ONE, "--backend", backend, "--", "sh", "-c", script)
     assert status == 7
@@ -48,7 +49,7 @@ def test_run_shows_its_command_the_servers_and_ends_with_its_status(lab, backend
 
 
 @pytest.mark.whole
-def test_a_signal_reaches_the_command_once_and_then_everything_is_removed(lab, backend):
+def test_signal_reaches_the_command_once_and_all_is_cleaned_up(lab, backend):
     signum = signal.SIGINT if backend == "java" else signal.SIGTERM
     process = lab.start("run", *ONE, "--backend", backend, "--", sys.executable, "-c", SLEEPER)
     assert process.stdout.readline() == "started\n"
@@ -72,7 +73,7 @@ def test_ctrl_c_during_the_imports_ends_it_quietly():
 
 
 @pytest.mark.whole
-def test_interrupted_while_it_starts_it_leaves_nothing(lab, backend):
+def test_interrupt_during_startup_leaves_nothing_behind(lab, backend):
     process = lab.start("run", "--backend", backend, "--", "sleep", "60")
     until(lambda: bool(lab.leftovers()), lab.leftovers)
     for _ in range(3):  # an impatient user
@@ -84,7 +85,7 @@ def test_interrupted_while_it_starts_it_leaves_nothing(lab, backend):
 
 
 @pytest.mark.whole
-def test_servers_end_when_the_one_who_wanted_them_is_gone(lab, backend):
+def test_servers_stop_when_standard_input_closes(lab, backend):
     process = lab.start("servers", "--json", "--until-stdin-closes", *ONE, "--backend", backend)
     found = announced(process)
     assert found["backend"] == backend
@@ -107,7 +108,7 @@ def test_java_servers_die_with_a_supervisor_that_is_killed(lab):
 
 @pytest.mark.whole
 @pytest.mark.docker
-def test_containers_of_a_supervisor_that_was_killed_are_swept_by_the_next(lab):
+def test_next_run_removes_the_containers_of_a_killed_supervisor(lab):
     need("docker")
     process = lab.start("servers", "--json", *ONE, "--backend", "docker")
     announced(process)
@@ -124,7 +125,7 @@ def test_containers_of_a_supervisor_that_was_killed_are_swept_by_the_next(lab):
     ("image", "why"),
     [("nowhere.invalid/zookeeper", " can't be pulled"), ("python:3.13-slim", "Server 1 has ended")],
 )
-def test_an_image_that_will_not_do_is_said_in_one_line_with_status_3(lab, image, why):
+def test_unusable_image_is_reported_in_one_line_with_status_3(lab, image, why):
     need("docker", *([] if "invalid" in image else [image]))
     status, _, errors = lab.run("run", *ONE, "--backend", "docker", "--", "true", LAB_IMAGE=image)
     assert status == 3
@@ -144,7 +145,7 @@ def test_without_a_docker_engine_java_runs_the_servers(lab):
 
 
 @pytest.mark.whole
-def test_a_java_that_ends_at_once_is_said_in_one_line_with_status_3(lab):
+def test_crashing_java_is_reported_in_one_line_with_status_3(lab):
     need("java")
     java = lab.directory.with_name(lab.directory.name + "-java") / "bin" / "java"
     java.parent.mkdir(parents=True)
@@ -158,16 +159,16 @@ def test_a_java_that_ends_at_once_is_said_in_one_line_with_status_3(lab):
         shutil.rmtree(java.parent.parent)
     assert status == 3
     assert "no room for the heap" in errors
-    assert errors.count("\n") == 2  # the other one: what is being started
+    assert errors.count("\n") == 2  # the other line announces the start
     assert lab.leftovers() == []
 
 
-def test_zk_hosts_is_used_as_it_is_and_said_aloud(monkeypatch, capfd):
+def test_zk_hosts_is_used_and_announced(monkeypatch, capfd):
     monkeypatch.setenv("ZK_HOSTS", "elsewhere:2181")
     monkeypatch.delenv("LAB_CONTROL", raising=False)
     assert main(["run", "--", "sh", "-c", "echo $ZK_HOSTS ${LAB_CONTROL-none}; exit 7"]) == 7
-    told = "lab: using the ZooKeeper that ZK_HOSTS names: elsewhere:2181\n"
-    assert capfd.readouterr() == ("elsewhere:2181 none\n", told)
+    message = "lab: using the ZooKeeper that ZK_HOSTS names: elsewhere:2181\n"
+    assert capfd.readouterr() == ("elsewhere:2181 none\n", message)
 
 
 @pytest.mark.parametrize(
@@ -184,7 +185,7 @@ def test_zk_hosts_is_used_as_it_is_and_said_aloud(monkeypatch, capfd):
         "up --port http",
     ],
 )
-def test_bad_usage_is_one_line_and_status_2_before_any_server_is_started(command, monkeypatch, capfd):
+def test_bad_usage_exits_with_status_2_before_servers_start(command, monkeypatch, capfd):
     monkeypatch.delenv("ZK_HOSTS", raising=False)
     monkeypatch.setattr(backends, "BACKENDS", {})
     with pytest.raises(SystemExit) as ended:

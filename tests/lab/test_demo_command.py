@@ -1,4 +1,4 @@
-"""`python -m lab demo`: which demos run, with which options, and which status counts."""
+"""These tests check which demos `python -m lab demo` runs, with which options, and its exit status."""
 
 import os
 import signal
@@ -23,7 +23,7 @@ if __name__ == "__main__":
 
 @pytest.fixture
 def log(monkeypatch, tmp_path):
-    """Three demos that only note that they ran; easy is in doubt, medium is violated, hard held."""
+    """Install three fake demos and return their log. Easy is in doubt, medium is violated, hard holds."""
     log = tmp_path / "log"
     for name, status in (("easy", 4), ("medium", 1), ("hard", 0)):
         (tmp_path / f"{name}.py").write_text(SCRIPT.format(log=str(log), name=name, status=status))
@@ -38,7 +38,7 @@ def test_all_run_in_order_and_the_worst_status_counts(log):
     assert log.read_text() == "easy []\nmedium []\nhard []\n"
 
 
-def test_those_named_run_with_the_options_and_each_is_announced_with_its_claim(log, capfd):
+def test_named_demos_are_announced_and_get_the_options(log, capfd):
     assert command_line.main(["demo", "hard", "easy", "--seed", "3", "--json"]) == 4
     announced = [line for line in capfd.readouterr().err.splitlines() if line.startswith("lab: demo ")]
     assert [line.split(":")[1] for line in announced] == [" demo hard", " demo easy"]
@@ -48,21 +48,21 @@ def test_those_named_run_with_the_options_and_each_is_announced_with_its_claim(l
 
 def test_the_summary_has_one_verdict_for_each_demo(log, capfd):
     command_line.main(["demo"])
-    said = capfd.readouterr().err
-    assert [line.split()[1:3] for line in said.splitlines() if line.startswith("lab:   ")] == [
+    output = capfd.readouterr().err
+    assert [line.split()[1:3] for line in output.splitlines() if line.startswith("lab:   ")] == [
         ["easy", "in"],
         ["medium", "VIOLATED"],
         ["hard", "held"],
     ]
-    assert 'make demo OPTIONS="--step"' in said
-    assert "full protocol" not in said  # with --protocol notes it is the notes' listing that ran
+    assert 'make demo OPTIONS="--step"' in output
+    assert "full protocol" not in output  # with --protocol notes the naive version runs
 
 
-def test_a_demo_of_ones_own_is_found_by_its_name(log, monkeypatch, capfd):
+def test_user_demo_is_found_by_its_name(log, monkeypatch, capfd):
     assert command_line.main(["demo", "cache", "--simulated", "--seed", "3"]) == 0
-    said = capfd.readouterr().out
-    assert "NOTES violated: bob read" in said
-    assert "VERDICT held: " in said
+    output = capfd.readouterr().out
+    assert "NOTES violated: bob read" in output
+    assert "VERDICT held: " in output
     (log.parent / "demo_mine.py").write_text(SCRIPT.format(log=str(log), name="mine", status=0))
     monkeypatch.chdir(log.parent)
     assert command_line.main(["demo", "mine"]) == 0
@@ -85,7 +85,7 @@ UNKNOWN = "unrecognized arguments: --bogus (--help lists the options)"
 )
 def test_no_server_starts_for_options_that_a_demo_refuses(given, said, monkeypatch, capfd):
     monkeypatch.delenv("ZK_HOSTS", raising=False)
-    monkeypatch.setattr(backends, "BACKENDS", {})  # who looks for servers says that there are none
+    monkeypatch.setattr(backends, "BACKENDS", {})  # any attempt to start servers would fail
     with pytest.raises(SystemExit) as ended:
         command_line.main(["demo", *given])
     assert ended.value.code == 2
@@ -95,24 +95,24 @@ def test_no_server_starts_for_options_that_a_demo_refuses(given, said, monkeypat
 
 
 @pytest.mark.parametrize("fault", ["import app.demo.lost", "def play(stage, protocol):\n    stage.lost()"])
-def test_a_demo_with_a_fault_has_no_verdict(fault, tmp_path):
-    """Python's status for a fault is that of "violated"."""
+def test_crashing_demo_has_no_verdict(fault, tmp_path):
+    """Python exits with 1 after an exception, which must not be mistaken for "violated"."""
     copy = (EXAMPLES / "demo_cache.py").read_text().replace("DEMO = ", f"{fault}\n\n\nDEMO = ")
     (tmp_path / "demo_faulty.py").write_text(copy)
     command = ["-m", "lab", "demo", "faulty", "--simulated"]
-    done = python(*command, cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(ROOT)})
-    assert done.returncode == 2, str(done)
-    assert "lost" in done.stderr.splitlines()[-1]
+    result = python(*command, cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(ROOT)})
+    assert result.returncode == 2, str(result)
+    assert "lost" in result.stderr.splitlines()[-1]
 
 
-def test_simulated_goes_to_the_demos_and_no_servers_are_looked_for(log, monkeypatch):
+def test_simulated_is_passed_on_and_starts_no_servers(log, monkeypatch):
     monkeypatch.delenv("ZK_HOSTS")
     monkeypatch.setattr(backends, "BACKENDS", {})
     assert command_line.main(["demo", "hard", "--simulated", "--seed", "3"]) == 0
     assert log.read_text() == "hard ['--seed', '3', '--simulated']\n"
 
 
-def test_a_backend_that_was_asked_for_and_is_not_there_is_no_reason_to_simulate(log, monkeypatch):
+def test_missing_requested_backend_does_not_fall_back_to_simulation(log, monkeypatch):
     def unavailable(*_):
         raise UnavailableError("no engine")
 
@@ -122,7 +122,7 @@ def test_a_backend_that_was_asked_for_and_is_not_there_is_no_reason_to_simulate(
     assert not log.exists()
 
 
-def test_the_handlers_of_signals_are_as_before_afterwards(log):
+def test_signal_handlers_are_restored(log):
     before = signal.getsignal(signal.SIGTERM)
     assert command_line.main(["demo", "hard"]) == 0
     assert signal.getsignal(signal.SIGTERM) is before

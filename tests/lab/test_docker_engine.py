@@ -1,4 +1,4 @@
-"""Which Docker engine is taken, and what is said where there is none. Only the engine is a stand-in."""
+"""These tests check which Docker engine is chosen, and the errors without one. Only the engine is fake."""
 
 import json
 import os
@@ -21,7 +21,7 @@ from tests.conftest import nobody_listens
 
 
 class Engine(BaseHTTPRequestHandler):
-    """It answers, and has an image as soon as that was pulled."""
+    """A fake Docker engine that has the image only after a pull."""
 
     pulled = False
 
@@ -40,12 +40,12 @@ class Engine(BaseHTTPRequestHandler):
         self.wfile.write(json.dumps(said).encode())
 
     def log_message(self, *_):
-        """In silence."""
+        """Log nothing."""
 
 
 @pytest.fixture
 def here(monkeypatch):
-    """Where an engine listens, and what the ``docker`` command has noted; nothing else is known of any."""
+    """Start a fake engine, make it the only one that Docker's configuration names, and yield its folder."""
     for name in [name for name in os.environ if name.startswith(("DOCKER_", "MINIKUBE_"))]:
         monkeypatch.delenv(name)
     with TemporaryDirectory(prefix="lab-d-") as folder:  # not tmp_path: a socket's path must be short
@@ -73,7 +73,7 @@ def here(monkeypatch):
         ("ssh://me@elsewhere", "", False),
     ],
 )
-def test_an_engine_can_serve_if_its_loopback_is_ours(url, mark, here):
+def test_engine_is_local_if_it_shares_our_loopback(url, mark, here):
     assert docker_engine.is_here(url, {"MINIKUBE_ACTIVE_DOCKERD": mark}) == here
 
 
@@ -88,7 +88,7 @@ def test_an_engine_can_serve_if_its_loopback_is_ours(url, mark, here):
         ({"DOCKER_CONTEXT": "misspelt"}, False),
     ],
 )
-def test_it_is_the_one_that_the_docker_command_uses(here, monkeypatch, told, answers):
+def test_engine_is_chosen_as_the_docker_command_chooses_it(here, monkeypatch, told, answers):
     for name, value in told.items():
         monkeypatch.setenv(name, value.format(here=here))
     if answers:
@@ -100,26 +100,26 @@ def test_it_is_the_one_that_the_docker_command_uses(here, monkeypatch, told, ans
             docker_engine.connect(pytest.fail)
 
 
-def test_after_minikube_docker_env_it_is_this_machines_own(here, monkeypatch):
-    said = []
+def test_local_engine_is_used_after_minikube_docker_env(here, monkeypatch):
+    messages = []
     with nobody_listens() as port:
         monkeypatch.setenv("DOCKER_HOST", f"tcp://127.0.0.1:{port}")
         monkeypatch.setenv("DOCKER_CERT_PATH", str(here))
         with pytest.raises(UnavailableError, match="certificate"):
             docker_engine.connect(pytest.fail)  # without the mark it would be asked, by TLS
         monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
-        docker_engine.connect(said.append).close()
+        docker_engine.connect(messages.append).close()
     own = f"this machine's own is used: unix://{here}/engine.sock"
-    assert said == [f"the Docker engine at tcp://127.0.0.1:{port} has its ports elsewhere, and {own}"]
+    assert messages == [f"the Docker engine at tcp://127.0.0.1:{port} has its ports elsewhere, and {own}"]
 
 
-def test_a_user_who_may_not_use_the_engine_is_told_so(here, monkeypatch):
+def test_permission_error_is_reported_with_a_remedy(here, monkeypatch):
     monkeypatch.setattr(socket.socket, "connect", Mock(side_effect=PermissionError(13, "Permission denied")))
     with pytest.raises(UnavailableError, match=r"may not use the Docker engine.*usermod -aG docker"):
         docker_engine.connect()
 
 
-def test_an_image_is_pulled_also_where_no_login_can_be_read(here):
+def test_image_is_pulled_when_credentials_cannot_be_read(here):
     """As in WSL2, where config.json names a program of Windows."""
     engine = docker_engine.connect()
     docker_engine.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
@@ -127,18 +127,20 @@ def test_an_image_is_pulled_also_where_no_login_can_be_read(here):
     assert Engine.pulled
 
 
-def test_what_is_wrong_with_docker_is_not_told_at_length_where_java_works(monkeypatch):
+def test_docker_error_is_shortened_when_java_works(monkeypatch):
     why = 'zookeeper:3.9 can\'t be pulled: Get "https://registry/v2/": no such host'
     java = Ensemble("java", "Java processes", [], lambda: None)
     monkeypatch.setattr(
         backends, "BACKENDS", {"docker": Mock(side_effect=EnsembleError(why)), "java": lambda *_: java}
     )
-    said = []
-    backends.start_ensemble(1, say=said.append)
-    assert said[1:] == ["one ZooKeeper server in Java processes on  (docker: zookeeper:3.9 can't be pulled)"]
+    messages = []
+    backends.start_ensemble(1, say=messages.append)
+    assert messages[1:] == [
+        "one ZooKeeper server in Java processes on  (docker: zookeeper:3.9 can't be pulled)"
+    ]
 
 
-def test_without_the_sdk_that_is_said_and_what_brings_it(monkeypatch):
+def test_missing_docker_sdk_is_reported_with_a_remedy(monkeypatch):
     monkeypatch.setitem(sys.modules, "docker", None)
     monkeypatch.delitem(sys.modules, "lab.docker_engine")
     monkeypatch.delattr("lab.docker_engine")

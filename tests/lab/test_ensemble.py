@@ -1,4 +1,4 @@
-"""What can be done to a server, and what the others make of it. Every test runs on both backends."""
+"""These tests inject faults into a ZooKeeper server and check the ensemble's reaction, on both backends."""
 
 import random
 import socket
@@ -23,7 +23,7 @@ def modes(ensemble):
 
 
 def leader_of(ensemble):
-    """One that is too busy to say within a second that it leads is asked again."""
+    """Return the leader. Retry, because a busy server may not answer within a second."""
     return until(ensemble.leader, lambda: modes(ensemble))
 
 
@@ -53,13 +53,13 @@ def client_of(hosts):
         client.close()
 
 
-def test_no_port_is_given_twice_also_while_nothing_listens_there(monkeypatch):
+def test_free_ports_never_returns_a_port_twice(monkeypatch):
     monkeypatch.setattr(random, "sample", lambda ports, count: ports[:count])
 
     assert not set(free_ports(5)) & set(free_ports(5))
 
 
-def test_when_the_leader_is_killed_another_leads_and_it_comes_back_as_a_follower(ensemble):
+def test_killed_leader_is_replaced_and_rejoins_as_a_follower(ensemble):
     killed = leader_of(ensemble)
     killed.kill()
     killed.kill()
@@ -81,7 +81,7 @@ def test_a_paused_server_is_silent_until_it_is_resumed(ensemble):
     wait_for_mode(paused, "follower")
 
 
-def test_a_paused_server_can_be_killed_and_a_paused_one_stopped(ensemble):
+def test_paused_server_can_be_killed_or_stopped(ensemble):
     first, second, _ = ensemble.servers
     first.pause()
     first.kill()
@@ -92,7 +92,7 @@ def test_a_paused_server_can_be_killed_and_a_paused_one_stopped(ensemble):
     assert second.pid is None
 
 
-def test_a_follower_cut_from_its_peers_stops_following_while_its_clients_reach_it(ensemble):
+def test_partitioned_follower_stops_serving_but_stays_reachable(ensemble):
     cut = a_follower(ensemble)
     host, _, port = cut.hosts.rpartition(":")
     with socket.create_connection((host, int(port)), 5):
@@ -104,7 +104,7 @@ def test_a_follower_cut_from_its_peers_stops_following_while_its_clients_reach_i
         wait_for_mode(cut, "follower")
 
 
-def test_a_follower_that_is_cut_serves_stale_reads_before_it_notices(ensemble):
+def test_partitioned_follower_serves_stale_reads_at_first(ensemble):
     cut = a_follower(ensemble)
     with client_of(cut.hosts) as behind, client_of(leader_of(ensemble).hosts) as ahead:
         ahead.ensure_path("/stale")
@@ -118,7 +118,7 @@ def test_a_follower_that_is_cut_serves_stale_reads_before_it_notices(ensemble):
             try:
                 assert behind.get_async("/stale").get(timeout=3)[0] == b"old"
             except (KazooException, behind.handler.timeout_exception):
-                return False  # a busy machine was so slow that it had noticed
+                return False  # on a slow machine the follower notices the partition first
             finally:
                 cut.heal()
             return True
@@ -126,7 +126,7 @@ def test_a_follower_that_is_cut_serves_stale_reads_before_it_notices(ensemble):
         until(answered, cut.answer)
 
 
-def test_when_the_leader_is_cut_the_others_choose_a_new_one_and_it_steps_down(ensemble):
+def test_partitioned_leader_steps_down_and_is_replaced(ensemble):
     cut = leader_of(ensemble)
     others = [server for server in ensemble.servers if server is not cut]
     cut.partition()
@@ -141,7 +141,7 @@ def test_when_the_leader_is_cut_the_others_choose_a_new_one_and_it_steps_down(en
         assert client.exists("/written/without/the/old/leader")
 
 
-def test_a_restart_does_not_heal_a_cut(ensemble):
+def test_restart_does_not_heal_a_partition(ensemble):
     cut = a_follower(ensemble)
     cut.partition()
     cut.kill()
@@ -167,7 +167,7 @@ def test_servers_that_are_stopped_or_killed_keep_their_data(ensemble):
         assert client.get(path)[0] == b"still here"
 
 
-def test_mending_brings_back_everything_at_once(ensemble):
+def test_mend_heals_all_faults_at_once(ensemble):
     first, second, third = ensemble.servers
     first.partition()
     second.kill()
@@ -176,7 +176,7 @@ def test_mending_brings_back_everything_at_once(ensemble):
     wait_for_modes(ensemble, "follower", "follower", "leader")
 
 
-def test_waiting_in_vain_names_each_server_and_what_it_said(ensemble):
+def test_readiness_timeout_reports_the_state_of_each_server(ensemble):
     ensemble.servers[1].kill()
     with pytest.raises(
         EnsembleError, match=r"server 1 \(.+; server 2 .+refused.+Server 2 has ended; its log:"
@@ -184,7 +184,7 @@ def test_waiting_in_vain_names_each_server_and_what_it_said(ensemble):
         ensemble.wait_ready(deadline_s=5)
 
 
-def test_another_process_gives_its_orders_through_the_socket(ensemble, tmp_path):
+def test_faults_can_be_injected_through_the_control_socket(ensemble, tmp_path):
     path = tmp_path / "c.sock"
     with control_socket(ensemble, path):
         servers = Servers.from_environment({"LAB_CONTROL": str(path)})
@@ -207,7 +207,7 @@ def test_another_process_gives_its_orders_through_the_socket(ensemble, tmp_path)
         servers.status()
 
 
-def test_what_is_no_request_is_answered_in_one_line(ensemble, tmp_path):
+def test_malformed_control_request_gets_a_one_line_error(ensemble, tmp_path):
     path = tmp_path / "c.sock"
     with control_socket(ensemble, path), socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(60)

@@ -1,4 +1,4 @@
-"""A guarded directory is gone with its supervisor, whatever reaches that one meanwhile."""
+"""These tests check that a guarded directory is removed when its supervisor ends, despite signals."""
 
 import os
 import socket
@@ -8,7 +8,7 @@ from lab.__main__ import main
 from lab.guard import GuardedDirectory
 from tests.commands import python
 
-# Signals to the whole process group, as an impatient user's, while one guard after the other is born.
+# This script keeps sending SIGINT to its process group while it starts ten guards in turn.
 IMPATIENT = """
 import os, signal, threading
 from lab.guard import GuardedDirectory
@@ -31,13 +31,13 @@ with Interrupts():
 """
 
 
-def test_a_guard_outlives_the_ctrl_c_that_comes_while_it_is_born(tmp_path):
-    done = python("-c", IMPATIENT, env={**os.environ, "TMPDIR": str(tmp_path)}, start_new_session=True)
-    assert (done.returncode, done.stderr) == (0, "")
+def test_guard_survives_ctrl_c_during_its_startup(tmp_path):
+    result = python("-c", IMPATIENT, env={**os.environ, "TMPDIR": str(tmp_path)}, start_new_session=True)
+    assert (result.returncode, result.stderr) == (0, "")
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_full_disk_is_one_line(monkeypatch, capfd):
+def test_full_disk_is_reported_in_one_line(monkeypatch, capfd):
     def full(**_):
         raise OSError(28, "No space left on device")
 
@@ -51,5 +51,5 @@ def test_a_socket_fits_into_a_guarded_directory_however_long_tmpdir_is(tmp_path,
     deep = tmp_path / ("deep" * 25)
     deep.mkdir()
     monkeypatch.setattr(tempfile, "tempdir", str(deep))
-    with GuardedDirectory() as den, socket.socket(socket.AF_UNIX) as door:
-        door.bind(str(den.path / "control.sock"))
+    with GuardedDirectory() as directory, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(str(directory.path / "control.sock"))

@@ -1,4 +1,4 @@
-"""Where the Java backend looks for ZooKeeper, and what it says where there is none that will do."""
+"""These tests check where the Java backend looks for ZooKeeper, and its advice if none is usable."""
 
 import os
 import shutil
@@ -13,7 +13,7 @@ from lab.ensemble import UnavailableError
 
 @pytest.fixture
 def bare_machine(monkeypatch, tmp_path):
-    """No ZooKeeper anywhere; a Java that works; a user without rights."""
+    """Simulate a machine with Java, without ZooKeeper, and with a user who is not root."""
     java = tmp_path / "jdk/bin/java"
     java.parent.mkdir(parents=True)
     java.write_text("#!/bin/sh\n")
@@ -49,13 +49,11 @@ def test_zookeeper_home_comes_first_then_debians_package_then_homebrews(bare_mac
 
 
 @pytest.mark.parametrize("place", ["debian/zookeeper.jar", "apache"])
-def test_one_that_is_too_old_gives_way_to_another_or_is_refused_with_the_remedy(
-    bare_machine, monkeypatch, place
-):
+def test_too_old_zookeeper_is_skipped_or_refused_with_a_remedy(bare_machine, monkeypatch, place):
     put_jars(bare_machine / place.partition("/")[0], "zookeeper", new=False)
     if place == "apache":
         monkeypatch.setenv("ZOOKEEPER_HOME", str(bare_machine / place))
-    monkeypatch.setattr(os, "geteuid", lambda: 0)  # who installs nothing then: it would be the same one
+    monkeypatch.setattr(os, "geteuid", lambda: 0)  # even root must not reinstall the same old version
     with pytest.raises(UnavailableError, match=rf"{place} is no ZooKeeper 3\.5 or newer: .*ZOOKEEPER_HOME"):
         java_install.find_or_install(pytest.fail)
     put_jars(bare_machine / "brew/zookeeper/libexec/lib", "zookeeper-3.9.3")
@@ -73,11 +71,11 @@ def test_without_root_the_exact_command_is_named(bare_machine):
 @pytest.mark.parametrize(
     ("version", "is_fit"), [("3.4.13-6ubuntu4.1", False), ("3.10.1", True), ("(none)", True)]
 )
-def test_debians_package_is_advised_if_its_version_will_do(bare_machine, monkeypatch, user, version, is_fit):
+def test_debian_package_is_advised_only_if_it_is_new_enough(bare_machine, monkeypatch, user, version, is_fit):
     """Debian 11 and Ubuntu 22.04 have 3.4; "(none)": apt has no lists yet."""
-    for name, said in (("apt-cache", f"  Candidate: {version}"), ("apt-get", "")):
+    for name, output in (("apt-cache", f"  Candidate: {version}"), ("apt-get", "")):
         (bare_machine / name).write_text(
-            f"#!/bin/sh\necho '{said}'\necho $* >> {bare_machine}/$(basename $0).log\n"
+            f"#!/bin/sh\necho '{output}'\necho $* >> {bare_machine}/$(basename $0).log\n"
         )
         (bare_machine / name).chmod(0o755)
     monkeypatch.setenv("PATH", str(bare_machine), prepend=os.pathsep)

@@ -1,4 +1,4 @@
-"""What the laboratory makes of /epoch, and that it hears of it, on a real server."""
+"""These tests check how `lab up` derives the leader from /epoch and watches it on a real server."""
 
 from types import SimpleNamespace
 
@@ -18,7 +18,7 @@ PODS = ("worker-1", "worker-2")
 
 
 class Followed(Leadership):
-    """Told of epochs by hand; ``told``: what it has made of them."""
+    """A Leadership that is given epochs by hand. ``told`` records the leaders that it reports."""
 
     connected = True
 
@@ -31,17 +31,17 @@ class Followed(Leadership):
         self._seen(data, SimpleNamespace(version=9))  # an epoch's number is at most the count of changes
 
 
-def test_an_epoch_that_makes_no_sense_changes_nothing():
+def test_malformed_epoch_is_ignored():
     followed = Followed()
     for epoch in (NO_EPOCH, FIRST, b"nonsense", OTHER):
         followed.hear(epoch)
     assert followed.told == [None, "worker-1", "worker-2"]
 
 
-def test_a_dead_process_does_not_lead_until_its_successor_of_the_same_name_does():
+def test_dead_leader_is_cleared_until_it_leads_a_new_epoch():
     followed = Followed()
     followed.hear(FIRST)
-    followed.bury("worker-2")  # who doesn't lead: nothing changes
+    followed.bury("worker-2")  # not the leader, so nothing changes
     followed.bury("worker-1")
     assert followed.told == ["worker-1", None]
     followed.hear(FIRST.backed_up_by(None, None))
@@ -49,44 +49,44 @@ def test_a_dead_process_does_not_lead_until_its_successor_of_the_same_name_does(
     assert followed.told == ["worker-1", None, None, "worker-1"]
 
 
-def test_it_is_settled_when_primary_and_backup_are_ours_and_alive():
+def test_leadership_is_settled_when_primary_and_backup_are_alive():
     followed, seats = Followed(), set()
     followed.seats = lambda: seats
     assert followed.unsettled(PODS) == "no worker leads"
     followed.hear(FIRST.led_by("worker-1", "worker-1~a~01"))
     assert followed.unsettled(PODS) == "worker-1 leads without a backup"
     followed.hear(FIRST)
-    assert followed.unsettled(PODS) == "worker-1 no longer leads"  # an epoch of former times
+    assert followed.unsettled(PODS) == "worker-1 no longer leads"  # a stale epoch
     seats |= {FIRST.primary_seat, FIRST.backup_seat}
     assert followed.unsettled(PODS) is None
     assert followed.unsettled(("pod-7",)) == "worker-1 leads"
 
 
 @pytest.mark.whole
-def test_it_hears_of_changes_after_the_server_was_away_and_after_its_client_was_silenced(monkeypatch):
+def test_watch_survives_a_server_restart_and_a_stopped_client(monkeypatch):
     monkeypatch.setattr("lab.up.RENEW_AFTER_S", 0.3)
-    ensemble, told = start_ensemble(1), []
+    ensemble, leaders = start_ensemble(1), []
     client = KazooClient(ensemble.hosts, timeout=4.0)
     client.start(timeout=60)
 
     def heard(name):
         followed.tend()
-        return told[-1:] == [name]
+        return leaders[-1:] == [name]
 
     try:
         client.create(paths.EPOCH, NO_EPOCH.to_bytes())
         for _ in range(AGAIN.number + 1):
             client.set(paths.EPOCH, NO_EPOCH.to_bytes())
-        with Leadership(ensemble.hosts, told.append) as followed:
-            until(lambda: heard(None), lambda: told)
+        with Leadership(ensemble.hosts, leaders.append) as followed:
+            until(lambda: heard(None), lambda: leaders)
             ensemble.servers[0].kill()
-            until(lambda: not followed.connected, lambda: told)
+            until(lambda: not followed.connected, lambda: leaders)
             ensemble.mend()
             client.retry(client.set, paths.EPOCH, FIRST.to_bytes())
-            until(lambda: heard("worker-1"), lambda: told)
+            until(lambda: heard("worker-1"), lambda: leaders)
             followed._client.stop()
             client.retry(client.set, paths.EPOCH, OTHER.to_bytes())
-            until(lambda: heard("worker-2"), lambda: told)
+            until(lambda: heard("worker-2"), lambda: leaders)
     finally:
         client.stop()
         client.close()

@@ -1,4 +1,7 @@
-"""The matrix on real servers, with real faults: each row is measured, and what is whole violates nothing."""
+"""These tests run the matrix on real servers with real faults.
+
+Each row must be measured, and the full protocol must violate no model.
+"""
 
 import json
 from itertools import chain
@@ -11,7 +14,7 @@ from tests.inconclusive import InconclusiveRunError
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
 
-# Each row is busy all along: as many as two cores carry beside other tests.
+# Each row runs under constant load, so two cores cannot take more rows beside other tests.
 ROWS = ("notes-quorum", "quorum")
 
 
@@ -24,13 +27,13 @@ def pages(tmp_path_factory):
 def measured(pages):
     """The JSON report of one run that ended with a verdict. The run starts its own ensemble."""
     options = ["--rows", ",".join(ROWS), "--seed", "1", "--json", "--html", str(pages)]
-    done = python("-m", "proof", "matrix", *options, timeout=580)
-    if done.returncode == IN_DOUBT:
-        raise InconclusiveRunError(done.stdout + done.stderr)
-    assert done.returncode in (0, 1), done.stdout + done.stderr
-    assert done.stdout, done.stderr
-    report = json.loads(done.stdout)
-    assert report["verdict"] == ("violated" if done.returncode else "held"), report["sentence"]
+    result = python("-m", "proof", "matrix", *options, timeout=580)
+    if result.returncode == IN_DOUBT:
+        raise InconclusiveRunError(result.stdout + result.stderr)
+    assert result.returncode in (0, 1), result.stdout + result.stderr
+    assert result.stdout, result.stderr
+    report = json.loads(result.stdout)
+    assert report["verdict"] == ("violated" if result.returncode else "held"), report["sentence"]
     return report
 
 
@@ -56,7 +59,7 @@ def test_each_violation_of_the_naive_version_has_a_witness(measured):
     assert all(cell["witness"] and cell["indexes"] for cell in violated(measured, "notes-quorum"))
 
 
-def test_behind_each_witness_there_is_a_timeline(measured, pages):
+def test_timelines_exist_for_violations_and_are_linked(measured, pages):
     index = (pages / "index.html").read_text(encoding="utf-8")
     timelines = {page.name for page in pages.glob("*.html")} - {"index.html"}
     assert bool(timelines) == any(violated(measured, mechanism) for mechanism in ROWS)

@@ -1,4 +1,4 @@
-"""`make power`, of two mutants: each is convicted by a judge, and the code as it is by none."""
+"""These tests check that `make power` catches mutants and finds no violation in the unchanged code."""
 
 import json
 import re
@@ -12,24 +12,26 @@ from tests.commands import python
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(800)]
 
 
-def test_two_mutants_are_convicted_and_the_code_as_it_is_holds(tmp_path):
+def test_two_mutants_are_caught_and_the_unchanged_code_holds(tmp_path):
     command = "-m proof power --only counter_stays change_replaces_all --seconds 3 --export"
-    done = python(*command.split(), tmp_path, timeout=780)
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert re.search(r"quorum/counter_stays +convicted .* linearizable", done.stdout)
-    assert re.search(r"eventual/change_replaces_all +convicted .* the store's log", done.stdout)
-    assert "VERDICT held: each was convicted by a judge (2 mutants" in done.stdout
+    result = python(*command.split(), tmp_path, timeout=780)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert re.search(r"quorum/counter_stays +convicted .* linearizable", result.stdout)
+    assert re.search(r"eventual/change_replaces_all +convicted .* the store's log", result.stdout)
+    assert "VERDICT held: each was convicted by a judge (2 mutants" in result.stdout
     verdicts = [json.loads(line) for line in (tmp_path / "verdicts.jsonl").read_text().splitlines()]
-    assert [one["judge"] for one in verdicts] == ["the store's log", "linearizable"]
+    assert [verdict["judge"] for verdict in verdicts] == ["the store's log", "linearizable"]
     broken = read_history((tmp_path / verdicts[1]["history"]).read_text().splitlines())
     assert judge_registers(broken).outcome == "violated"
-    whole = [read_history(path.read_text().splitlines()) for path in tmp_path.glob("whole/quorum-*.jsonl")]
-    assert {judge_registers(history).outcome for history in whole} == {"held"}
+    unchanged = [
+        read_history(path.read_text().splitlines()) for path in tmp_path.glob("whole/quorum-*.jsonl")
+    ]
+    assert {judge_registers(history).outcome for history in unchanged} == {"held"}
 
 
-def test_the_random_load_alone_convicts_a_plain_get_and_the_full_protocol_in_no_seed():
+def test_random_load_catches_plain_get_and_passes_the_full_protocol():
     command = "-m proof.power.load --simulated --seeds 2 --only full plain_get"
-    done = python(*command.split(), timeout=780)
-    assert done.returncode == 0, done.stderr
-    assert "| full | 0 | 2 | 0 | 0 |" in done.stdout, done.stderr
-    assert re.search(r"[|] plain_get [|] [12] [|]", done.stdout), done.stderr
+    result = python(*command.split(), timeout=780)
+    assert result.returncode == 0, result.stderr
+    assert "| full | 0 | 2 | 0 | 0 |" in result.stdout, result.stderr
+    assert re.search(r"[|] plain_get [|] [12] [|]", result.stdout), result.stderr

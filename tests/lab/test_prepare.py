@@ -1,4 +1,7 @@
-"""`lab/prepare.py`: make's environment is fit for today's Python and lists, whatever happened to it since."""
+"""These tests check that `lab/prepare.py` keeps the virtual environment usable.
+
+The environment must match the current Python and requirements, whatever has happened since it was created.
+"""
 
 import fcntl
 import shlex
@@ -20,7 +23,7 @@ HERE = sys.version_info[:2]
 
 @pytest.fixture
 def asked(monkeypatch, tmp_path):
-    """Lists of our own, and a pip that only notes what it is asked; environments are made for real."""
+    """Fake pip and the requirements files, and return pip's commands. Environments are really created."""
     commands: list[list[str]] = []
     for name in prepare.LISTS:
         (tmp_path / name).write_text("kazoo==2.11.0\n")
@@ -39,7 +42,7 @@ def asked(monkeypatch, tmp_path):
     return commands
 
 
-def test_a_set_is_installed_once_and_serves_those_that_it_includes(asked, tmp_path):
+def test_package_set_is_installed_once_and_covers_its_subsets(asked, tmp_path):
     venv = tmp_path / "venv"
     assert [prepare.main([str(venv), name]) for name in ("demo", "demo", "all", "demo", "all")] == [0] * 5
     assert [words[-1] for words in asked] == [prepare.DEMO[-1], "requirements.txt"]
@@ -51,12 +54,12 @@ def test_a_set_is_installed_once_and_serves_those_that_it_includes(asked, tmp_pa
 
 
 @pytest.mark.parametrize("harm", ["removed", "upgraded"])
-def test_an_environment_whose_python_has_gone_is_made_anew(asked, tmp_path, capsys, harm):
+def test_environment_is_recreated_when_its_python_is_gone(asked, tmp_path, capsys, harm):
     venv = tmp_path / "venv"
     prepare.main([str(venv), "demo"])
     if harm == "removed":
         Path(prepare.python_of(venv)).unlink()
-    else:  # python3 is another one today, which sees none of the packages
+    else:  # python3 was upgraded and sees none of the packages
         config = (venv / "pyvenv.cfg").read_text()
         version = ".".join(map(str, sys.version_info[:3]))
         (venv / "pyvenv.cfg").write_text(config.replace(f"version = {version}", "version = 3.10.1"))
@@ -68,7 +71,7 @@ def test_an_environment_whose_python_has_gone_is_made_anew(asked, tmp_path, caps
     assert len(asked) == 2
 
 
-def test_scripts_find_app_where_python_is_told_to_look_nowhere(asked, tmp_path):
+def test_app_is_importable_in_isolated_mode(asked, tmp_path):
     venv = tmp_path / "venv"
     (tmp_path / "app.py").write_text("print('found')")
     prepare.main([str(venv), "demo"])
@@ -76,7 +79,7 @@ def test_scripts_find_app_where_python_is_told_to_look_nowhere(asked, tmp_path):
 
 
 @pytest.mark.parametrize(("version", "word"), [((3, 9), "old"), ((3, 16), "new")])
-def test_a_python_without_wheels_gives_way_to_one_beside_it(monkeypatch, capsys, version, word):
+def test_unsupported_python_is_replaced_by_a_supported_one(monkeypatch, capsys, version, word):
     monkeypatch.setattr(sys, "version_info", version)
     monkeypatch.setattr(shutil, "which", lambda name: f"/usr/bin/{name}" if name == "python3.12" else None)
     monkeypatch.setattr(prepare, "version_of", lambda python: (3, 12))
@@ -88,7 +91,7 @@ def test_a_python_without_wheels_gives_way_to_one_beside_it(monkeypatch, capsys,
         prepare.fit_python()
 
 
-def test_a_pip_is_lent_to_its_own_python_only_and_where_debian_leaves_it_out(monkeypatch):
+def test_pip_is_shared_only_with_the_same_python_version(monkeypatch):
     """3.10 has a pip that ends in a traceback when 3.12 runs it."""
     monkeypatch.setattr(prepare.metadata, "version", lambda name: "23.0.1")
     monkeypatch.setattr(prepare, "version_of", {"its own": HERE, "newer": (3, 99)}.get)
@@ -108,55 +111,55 @@ def test_a_pip_is_lent_to_its_own_python_only_and_where_debian_leaves_it_out(mon
         ("ERROR: No matching distribution found for kazoo==99", "pip says why above"),
     ],
 )
-def test_what_pip_says_decides_what_is_advised(tmp_path, said, remedy):
+def test_advice_depends_on_pips_error(tmp_path, said, remedy):
     python = tmp_path / "bin" / "python"
     python.parent.mkdir()
     python.write_text(
         f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *) echo '{said}'; exit 1;; esac\n"
     )
     python.chmod(0o755)
-    done = ended("make", "setup", f"VENV={tmp_path}")
+    result = ended("make", "setup", f"VENV={tmp_path}")
 
-    assert done.returncode == 2
-    assert remedy in done.stderr
+    assert result.returncode == 2
+    assert remedy in result.stderr
     assert not prepare.stamp(tmp_path, "all").exists()
 
 
-def test_one_command_at_a_time_sets_up(asked, monkeypatch, tmp_path):
-    said = Queue()
-    monkeypatch.setattr(prepare, "say", said.put)
+def test_concurrent_setups_wait_for_the_lock(asked, monkeypatch, tmp_path):
+    messages = Queue()
+    monkeypatch.setattr(prepare, "say", messages.put)
     with ThreadPoolExecutor() as pool:
         with (tmp_path / "requirements.txt").open() as others:
             fcntl.flock(others, fcntl.LOCK_EX)
             ours = pool.submit(prepare.main, [str(tmp_path / "venv"), "demo"])
-            assert "waiting for it" in said.get(timeout=60)
+            assert "waiting for it" in messages.get(timeout=60)
             assert not asked
         assert ours.result() == 0
 
 
-def test_what_cannot_be_written_is_one_line(asked, tmp_path, capsys):
+def test_unwritable_environment_is_reported_in_one_line(asked, tmp_path, capsys):
     (tmp_path / "venv").write_text("a file")
     assert prepare.main([str(tmp_path / "venv"), "demo"]) == 2
     assert len(capsys.readouterr().err.splitlines()) == 1
 
 
-def test_an_older_python_gets_as_far_as_its_remedy():
+def test_old_python_gets_a_one_line_error():
     """3.8 has no `Iterable[str]`."""
     older = "import sys, collections.abc as c; del c.Iterable.__class_getitem__; sys.version_info = (3, 8)"
-    done = python("-c", f"{older}; import homework")
-    assert (done.returncode, done.stderr.count("\n")) == (2, 1), done.stderr
+    result = python("-c", f"{older}; import homework")
+    assert (result.returncode, result.stderr.count("\n")) == (2, 1), result.stderr
 
 
 def test_ctrl_c_during_the_imports_ends_it_quietly():
-    """They stop at hashlib here, and Ctrl-C is pressed then."""
+    """The import of hashlib is made to fail, and SIGINT is sent at that moment."""
     press = "import os, runpy, sys; sys.modules['hashlib'] = None; sys.excepthook = lambda *_: os.kill(0, 2)"
     start = f"{press}; runpy.run_path('lab/prepare.py', run_name='__main__')"
-    done = python("-c", start, start_new_session=True)
-    assert (done.returncode, done.stderr) == (-signal.SIGINT, "")
+    result = python("-c", start, start_new_session=True)
+    assert (result.returncode, result.stderr) == (-signal.SIGINT, "")
 
 
-def test_of_the_users_settings_for_pip_only_sources_get_in(monkeypatch, tmp_path):
-    """As pip itself sees them, whether a variable or a file has them."""
+def test_only_the_users_pip_source_settings_are_used(monkeypatch, tmp_path):
+    """Pip itself reports the settings, which come from both variables and a configuration file."""
     (tmp_path / "pip.conf").write_text(
         f"[global]\ntarget = {tmp_path}\nproxy = http://127.0.0.1:9\nindex-url = https://one.test/simple\n"
         "[install]\nextra-index-url = https://two.test\n  https://three.test\n"
@@ -174,8 +177,8 @@ def test_of_the_users_settings_for_pip_only_sources_get_in(monkeypatch, tmp_path
     assert {name.rpartition(".")[2] for name in found} <= {"config-file", *prepare.SOURCES}
 
 
-def test_an_import_is_believed_and_no_stamp(tmp_path, monkeypatch, capsys):
-    """As after `uv sync`, or a pip that has put them elsewhere."""
+def test_stamp_is_not_trusted_when_imports_fail(tmp_path, monkeypatch, capsys):
+    """Packages can be missing despite a stamp, after `uv sync` or if pip installed them elsewhere."""
     assert prepare.lacking(sys.executable, "all") == ""
     venv = tmp_path / "venv"
     monkeypatch.setattr(prepare, "install", lambda python, wanted: None)
@@ -187,7 +190,7 @@ def test_an_import_is_believed_and_no_stamp(tmp_path, monkeypatch, capsys):
     assert not prepare.is_fit(venv, "demo")
 
 
-def test_the_versions_that_are_taken_are_those_whose_wheels_lint_looks_for():
+def test_supported_python_versions_match_the_makefile():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     versions = [f"3.{minor}" for minor in range(prepare.OLDEST[1], prepare.NEWEST[1] + 1)]
     assert f"for python in {' '.join(versions)}; do" in makefile

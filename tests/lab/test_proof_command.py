@@ -1,4 +1,4 @@
-"""`python -m proof` and its three instruments: what they say before they measure."""
+"""These tests check the usage errors, startup messages and signal handling of `python -m proof`."""
 
 import signal
 import sys
@@ -12,7 +12,7 @@ from proof.__main__ import main
 from proof.common.patience import end_by_signals
 
 INSTRUMENTS = ("matrix", "chaos", "bench")
-# A ZooKeeper that doesn't answer; chaos refuses any whose servers it may not harm.
+# Exit status with an unreachable ZK_HOSTS. Chaos refuses servers into which it cannot inject faults.
 STATUS_ELSEWHERE = {"matrix": 3, "bench": 3, "chaos": 2}
 
 
@@ -46,25 +46,25 @@ STATUS_ELSEWHERE = {"matrix": 3, "bench": 3, "chaos": 2}
 def test_bad_usage_is_one_line_before_any_server_is_started(command, cause, capfd):
     with pytest.raises(SystemExit) as ended:
         sys.exit(main(command.split()))
-    said = capfd.readouterr().err
-    assert (ended.value.code, said.count("\n")) == (2, 1)
-    assert cause in said
+    output = capfd.readouterr().err
+    assert (ended.value.code, output.count("\n")) == (2, 1)
+    assert cause in output
 
 
 @pytest.mark.parametrize("name", INSTRUMENTS)
-def test_zk_hosts_is_used_as_it_is_and_said_aloud(name, monkeypatch, capfd):
+def test_zk_hosts_is_used_and_announced(name, monkeypatch, capfd):
     monkeypatch.setenv("ZK_HOSTS", "127.0.0.1:1")
     monkeypatch.delenv("LAB_CONTROL", raising=False)
     monkeypatch.setattr("logging.basicConfig", lambda **_: None)
     monkeypatch.setattr("signal.signal", lambda *_: None)
     monkeypatch.setattr(zk, "connect", partial(zk.connect, deadline_s=0.2))
     assert main([name]) == STATUS_ELSEWHERE[name]
-    said = capfd.readouterr().err
-    assert said.startswith("lab: using the ZooKeeper that ZK_HOSTS names: 127.0.0.1:1\n")
-    assert ("unset ZK_HOSTS" if name == "chaos" else "did not answer") in said
+    output = capfd.readouterr().err
+    assert output.startswith("lab: using the ZooKeeper that ZK_HOSTS names: 127.0.0.1:1\n")
+    assert ("unset ZK_HOSTS" if name == "chaos" else "did not answer") in output
 
 
-def test_ctrl_c_ends_the_measurement_and_not_the_green_thread_that_runs(monkeypatch):
+def test_ctrl_c_interrupts_the_main_thread_not_a_green_thread(monkeypatch):
     handlers = {}
     monkeypatch.setattr("signal.signal", handlers.__setitem__)
     end_by_signals()
@@ -74,9 +74,9 @@ def test_ctrl_c_ends_the_measurement_and_not_the_green_thread_that_runs(monkeypa
     assert running.wait() is None
 
 
-def test_help_says_the_options_of_servers_and_its_own(capsys):
+def test_help_lists_server_options_and_command_options(capsys):
     with pytest.raises(SystemExit):
         main(["bench", "--help"])
-    said = capsys.readouterr().out
-    assert "--servers N" in said
-    assert "--only NAME" in said
+    output = capsys.readouterr().out
+    assert "--servers N" in output
+    assert "--only NAME" in output

@@ -1,4 +1,7 @@
-"""The port that leads to the master, and routes between servers, with plain TCP servers in their place."""
+"""These tests check the port that forwards to the master and the relays between ZooKeeper servers.
+
+Plain TCP servers stand in for the workers and for ZooKeeper.
+"""
 
 import gc
 import os
@@ -18,11 +21,11 @@ from lab.proxy import GREETING
 from lab.relays import Relays
 from tests.conftest import descriptors, nobody_listens, until
 
-PATIENCE_S = 60.0  # costs nothing where all is well
+PATIENCE_S = 60.0  # a long timeout does not slow down a passing test
 
 
 class Echo(socketserver.BaseRequestHandler):
-    """Says its name, then whatever it hears, and hangs up when it has heard all."""
+    """A handler that sends its name and then echoes its input until the client closes."""
 
     name = b""
 
@@ -43,7 +46,7 @@ class EchoServer(socketserver.ThreadingTCPServer):
 
 @contextmanager
 def worker(name, port=0):
-    """An echo server that greets with its name; its port."""
+    """Run an echo server that first sends its name, and yield its port."""
     handler = type("Named", (Echo,), {"name": name.encode()})
     with EchoServer(("127.0.0.1", port), handler) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
@@ -57,7 +60,7 @@ def worker(name, port=0):
 
 @contextmanager
 def stopped_worker():
-    """It accepts, as the system does for a stopped process, and never says a word."""
+    """Yield a port that accepts connections but never answers, like that of a stopped process."""
     with socket.create_server(("127.0.0.1", 0), backlog=64) as listener:
         yield listener.getsockname()[1]
 
@@ -73,11 +76,13 @@ def call(entrance):
 
 
 def heard(entrance, length=1):
+    """Connect and return the first bytes received."""
     with call(entrance) as client:
         return client.recv(length)
 
 
 def everything(client):
+    """Read from the socket until the peer closes it."""
     pieces = []
     while piece := client.recv(1 << 20):
         pieces.append(piece)
@@ -85,15 +90,16 @@ def everything(client):
 
 
 def led_to(entrance):
-    """The port behind each of its connections."""
+    """Return the target port of each open connection."""
     return [connection.led_to for connection in list(entrance._proxy.connections.values())]
 
 
 def none_left(entrance):
+    """Wait until the forwarder has no open connection."""
     until(lambda: not led_to(entrance), lambda: led_to(entrance))
 
 
-def test_every_byte_arrives_both_ways_and_each_side_may_end_first(entrance):
+def test_all_bytes_arrive_in_both_directions_after_a_half_close(entrance):
     payload = os.urandom(1 << 20) * 20
     with worker("a") as a, call(entrance) as client:
         entrance.point_to(a)
@@ -105,7 +111,7 @@ def test_every_byte_arrives_both_ways_and_each_side_may_end_first(entrance):
     none_left(entrance)
 
 
-def test_a_new_master_has_the_new_connections_and_the_old_ones_are_broken_after_the_grace(entrance):
+def test_master_change_resets_old_connections_after_the_grace_period(entrance):
     with stopped_worker() as a, worker("b") as b, call(entrance) as client:
         entrance.point_to(a)
         until(lambda: led_to(entrance) == [a], lambda: led_to(entrance))
@@ -122,14 +128,14 @@ def test_a_connection_stays_while_its_master_leads(entrance):
     with worker("a") as a, call(entrance) as client:
         entrance.point_to(a)
         assert client.recv(1) == b"a"
-        entrance.point_to(None)  # nobody knows who leads ...
+        entrance.point_to(None)  # the master is unknown ...
         entrance.point_to(a)  # ... and it is the same as before
         time.sleep(proxy.GRACE_S + 0.3)
         client.sendall(b"still here")
         assert client.recv(100) == b"still here"
 
 
-def test_a_call_to_a_dead_master_is_answered_by_the_next_one(entrance):
+def test_connection_to_a_dead_master_goes_to_the_next_master(entrance):
     with nobody_listens() as dead, worker("b") as b:
         entrance.point_to(dead)
         timer = threading.Timer(0.5, entrance.point_to, [b])
@@ -138,7 +144,7 @@ def test_a_call_to_a_dead_master_is_answered_by_the_next_one(entrance):
         timer.join()
 
 
-def test_a_call_waits_for_a_master_that_listens_a_little_later(entrance):
+def test_connection_waits_for_a_master_that_listens_late(entrance):
     (port,) = free_ports(1)
     entrance.point_to(port)
     with ThreadPoolExecutor(1) as pool, ExitStack() as stack:
@@ -148,7 +154,7 @@ def test_a_call_waits_for_a_master_that_listens_a_little_later(entrance):
         assert answer.result(PATIENCE_S) == b"a"
 
 
-def test_without_any_master_the_caller_is_hung_up_on(monkeypatch):
+def test_connection_is_closed_if_no_master_appears(monkeypatch):
     monkeypatch.setattr("lab.entrance.WAIT_FOR_MASTER_S", 1.0)
     with Forwarder(0) as entrance:
         began = time.monotonic()
@@ -170,7 +176,7 @@ def test_a_reset_by_one_side_reaches_the_other(entrance):
     none_left(entrance)
 
 
-def test_a_client_that_forgets_an_idle_connection_does_not_keep_it_for_ever(entrance, monkeypatch):
+def test_idle_half_closed_connection_is_dropped(entrance, monkeypatch):
     monkeypatch.setattr(proxy, "SILENCE_S", 0.3)
     with socket.create_server(("127.0.0.1", 0)) as listener, call(entrance) as client:
         entrance.point_to(listener.getsockname()[1])
@@ -184,7 +190,7 @@ LOOPBACKS = [(socket.AF_INET, "127.0.0.1"), (socket.AF_INET6, "::1")]
 
 
 @pytest.mark.parametrize(("family", "address"), LOOPBACKS)
-def test_a_port_that_is_taken_on_either_loopback_gives_way_to_one_that_is_ours_on_both(family, address):
+def test_port_taken_on_either_loopback_is_skipped(family, address):
     try:
         taken = socket.create_server((address, 0), family=family)
     except OSError as exc:
@@ -198,7 +204,7 @@ def test_a_port_that_is_taken_on_either_loopback_gives_way_to_one_that_is_ours_o
                 assert client.recv(1) == b"a"
 
 
-def test_where_no_port_is_free_that_is_an_error_and_leaves_no_thread(monkeypatch):
+def test_no_free_port_raises_and_leaves_no_thread(monkeypatch):
     monkeypatch.setattr("lab.entrance.PORTS_TRIED", 0)
     before = threading.active_count()
     with (
@@ -229,7 +235,7 @@ def test_thousands_of_connections_leave_no_thread_and_no_socket(entrance):
         until(lambda: descriptors() <= files, descriptors)
 
 
-def test_its_end_breaks_what_is_still_open():
+def test_closing_the_forwarder_resets_open_connections():
     threads, files = threading.active_count(), descriptors()
     with stopped_worker() as a, ExitStack() as clients:
         with Forwarder(0) as opened:
@@ -243,7 +249,7 @@ def test_its_end_breaks_what_is_still_open():
     until(lambda: descriptors() <= files, descriptors)
 
 
-def test_its_end_closes_what_is_being_accepted_at_that_moment():
+def test_closing_the_forwarder_closes_sockets_being_accepted():
     """A socket that nobody has closed warns when it is collected, and here a warning is an error."""
     for _ in range(100):
         with ExitStack() as clients, Forwarder(0) as opened:
@@ -277,7 +283,7 @@ def test_a_cut_route_carries_nothing_and_delivers_after_healing(relays):
                 assert another.recv(1) == b"", "it never came to be: the caller tries again"
 
 
-def test_a_server_that_is_called_back_is_called_on_the_route_for_the_way_back(relays):
+def test_relay_rewrites_the_greeting_to_the_return_route(relays):
     with worker("") as b:
         there, back = relays.between(1, 2, b), relays.between(2, 1, b)
         there.way_back = back

@@ -1,4 +1,4 @@
-"""`lab up` without servers: the workers in one process do what real ones do, behind a real port."""
+"""This test checks that the simulated workers of `lab up` behave like real ones, behind a real port."""
 
 import os
 import signal
@@ -15,7 +15,7 @@ WITHOUT_POSIX = {"PYTHONPATH": os.pathsep.join(map(str, (ROOT / "tests/demos/as_
 
 
 class Class(Client):
-    """Somebody before the page."""
+    """A user of the page at the given URL."""
 
     def __init__(self, url):
         super().__init__()

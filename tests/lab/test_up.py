@@ -1,4 +1,4 @@
-"""`python -m lab up`: what it announces is true, its url leads to the master, and nothing survives it."""
+"""These tests check the announcement of `python -m lab up`, its URL for the master, and its cleanup."""
 
 import json
 import os
@@ -27,7 +27,7 @@ SMALL = ("--workers", "3", "--servers", "1", "--port", "0")
 
 @pytest.fixture(scope="module")
 def cluster():
-    """One for many tests: who is killed comes back."""
+    """Start one `lab up` that the tests share. It restarts workers that are killed."""
     require_zookeeper()
     with supervisor() as opened:
         yield Running(opened.start("up", *SMALL, "--restart", "--json"))
@@ -35,12 +35,12 @@ def cluster():
 
 @pytest.fixture(scope="module")
 def elsewhere():
-    """A ZooKeeper server that outlives the laboratories that use it."""
+    """Yield the address of a ZooKeeper server that outlives each `lab up` that uses it."""
     with laboratory(1) as started:
         yield started.hosts
 
 
-def test_the_line_of_json_is_complete_and_true(cluster):
+def test_json_announcement_is_complete_and_correct(cluster):
     found = cluster.announced
     assert set(found) == {"zk_hosts", "control", "url", "servers", "workers", "shared_dir"}
     assert [set(server) for server in found["servers"]] == [{"index", "pid", "container", "hosts"}]
@@ -54,12 +54,12 @@ def test_the_line_of_json_is_complete_and_true(cluster):
         assert Path(worker["backup_dir"]).is_dir()
 
 
-def test_a_worker_is_told_what_it_needs_and_not_how_to_harm_the_servers(cluster):
+def test_worker_gets_its_settings_but_not_the_control_socket(cluster):
     cluster.wait_whole()
     worker = cluster.announced["workers"][1]
     environ = Path(f"/proc/{cluster.pid_of('worker-2')}/environ").read_text(encoding="utf-8").split("\0")
     assert cluster.who(worker["url"])["pod"] == "worker-2"
-    told = {
+    expected = {
         "ZK_HOSTS": cluster.announced["zk_hosts"],
         "POD_NAME": "worker-2",
         "BIND": "127.0.0.1",
@@ -68,11 +68,11 @@ def test_a_worker_is_told_what_it_needs_and_not_how_to_harm_the_servers(cluster)
         "BACKUP_DIR": worker["backup_dir"],
         "MIN_NODES": "3",
     }
-    assert {f"{name}={value}" for name, value in told.items()} <= {*environ}
-    assert not any(one.startswith("LAB_CONTROL=") for one in environ)
+    assert {f"{name}={value}" for name, value in expected.items()} <= {*environ}
+    assert not any(variable.startswith("LAB_CONTROL=") for variable in environ)
 
 
-def test_the_url_leads_to_the_master_and_right_after_its_end_to_the_next_one(cluster):
+def test_url_follows_the_master_after_a_failover(cluster):
     cluster.wait_whole()
     master = cluster.master()
     assert all(cluster.who()["pod"] == master for _ in range(20))
@@ -82,7 +82,7 @@ def test_the_url_leads_to_the_master_and_right_after_its_end_to_the_next_one(clu
     cluster.until_said(f"{found} leads now (pid {cluster.pid_of(found)})")
 
 
-def test_a_worker_that_was_killed_comes_back_with_its_name_its_port_and_another_pid(cluster):
+def test_killed_worker_restarts_with_the_same_name_and_port(cluster):
     cluster.wait_whole()
     before = cluster.pid_of("worker-3")
     os.kill(before, signal.SIGKILL)
@@ -102,16 +102,16 @@ def test_clients_of_a_stopped_master_are_cut_off_and_find_the_next_one(cluster):
         os.kill(pid, signal.SIGSTOP)
         stack.callback(os.kill, pid, signal.SIGKILL)  # it comes back as a new one
         client.sendall(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-        # Where it reached the stopped one it is cut off; it may also have come too late for that.
+        # The connection is reset if it reached the stopped master. Otherwise the next master answers.
         with suppress(ConnectionResetError):
-            said = b"".join(iter(lambda: client.recv(1 << 16), b""))
-            assert json.loads(said.partition(b"\r\n\r\n")[2])["pod"] != stopped
+            response = b"".join(iter(lambda: client.recv(1 << 16), b""))
+            assert json.loads(response.partition(b"\r\n\r\n")[2])["pod"] != stopped
         assert cluster.master() != stopped
 
 
 @pytest.mark.whole
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
-def test_a_signal_ends_all_and_leaves_no_process_no_directory_no_container(lab, signum):
+def test_signal_stops_everything_and_leaves_nothing_behind(lab, signum):
     running = Running(lab.start("up", *SMALL, "--json"))
     assert all(alive(pid) for pid in running.pids)
     assert running.end(signum) == 0
@@ -121,7 +121,7 @@ def test_a_signal_ends_all_and_leaves_no_process_no_directory_no_container(lab, 
 
 
 @pytest.mark.whole
-def test_interrupted_while_the_workers_start_it_leaves_nothing(lab, elsewhere):
+def test_interrupt_during_worker_startup_leaves_nothing_behind(lab, elsewhere):
     process = lab.start("up", *SMALL, ZK_HOSTS=elsewhere)
     until(lambda: bool(list(lab.directory.glob("*/worker-3.log"))), lab.leftovers)
     for _ in range(3):  # an impatient user
@@ -134,7 +134,7 @@ def test_interrupted_while_the_workers_start_it_leaves_nothing(lab, elsewhere):
 
 
 @pytest.mark.whole
-def test_workers_end_with_a_laboratory_that_is_killed_and_the_next_one_starts_afresh(lab, elsewhere):
+def test_workers_die_with_a_killed_lab_and_a_new_lab_starts(lab, elsewhere):
     running = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     assert (running.announced["servers"], running.announced["control"]) == ([], None)
     running.end(signal.SIGKILL)
@@ -146,26 +146,29 @@ def test_workers_end_with_a_laboratory_that_is_killed_and_the_next_one_starts_af
 
 
 @pytest.mark.whole
-def test_where_other_workers_live_it_says_who_with_status_3_and_leaves_them_alone(lab, elsewhere):
+def test_second_lab_exits_with_status_3_and_leaves_the_first_alone(lab, elsewhere):
     first = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     master = first.master()
     status, output, errors = lab.run("up", *SMALL, ZK_HOSTS=elsewhere)
     assert (status, output) == (3, "")
-    told = errors.splitlines()[1:]
-    assert len(told) == 1
-    assert "already (worker-1, worker-2, worker-3): end them first, or `unset ZK_HOSTS`" in told[0]
+    lines = errors.splitlines()[1:]
+    assert len(lines) == 1
+    assert "already (worker-1, worker-2, worker-3): end them first, or `unset ZK_HOSTS`" in lines[0]
     assert first.master() == master
     assert first.end() == 0
 
 
 @pytest.mark.whole
-def test_two_that_begin_at_once_do_not_both_stay(lab, elsewhere):
+def test_one_of_two_simultaneous_labs_exits(lab, elsewhere):
     both = [lab.start("up", *SMALL, ZK_HOSTS=elsewhere) for _ in range(2)]
-    until(lambda: any(one.poll() == 3 and "others live" in one.stderr.read() for one in both), lab.leftovers)
+    until(
+        lambda: any(process.poll() == 3 and "others live" in process.stderr.read() for process in both),
+        lab.leftovers,
+    )
 
 
 @pytest.mark.whole
-def test_a_worker_that_dies_stays_down_unless_wished_otherwise(lab, elsewhere):
+def test_dead_worker_stays_down_without_restart(lab, elsewhere):
     running = Running(lab.start("up", *SMALL, "--json", ZK_HOSTS=elsewhere))
     os.kill(running.pids[0], signal.SIGKILL)
     running.until_said(f"worker-1 (pid {running.pids[0]}) was ended by SIGKILL")
@@ -176,7 +179,7 @@ def test_a_worker_that_dies_stays_down_unless_wished_otherwise(lab, elsewhere):
 
 
 @pytest.mark.whole
-def test_a_port_that_is_taken_gives_way_to_the_next_one_and_that_is_said(lab, elsewhere):
+def test_taken_port_is_skipped_and_reported(lab, elsewhere):
     with socket.create_server(("127.0.0.1", free_ports(1)[0])) as taken:
         wanted = taken.getsockname()[1]
         running = Running(
@@ -190,7 +193,7 @@ def test_a_port_that_is_taken_gives_way_to_the_next_one_and_that_is_said(lab, el
 
 
 @pytest.mark.whole
-def test_without_json_a_person_reads_where_the_page_is_and_how_to_kill_the_master(lab, elsewhere):
+def test_plain_output_shows_the_url_and_how_to_kill_the_master(lab, elsewhere):
     (port,) = free_ports(1)
     process = lab.start("up", *SMALL, "--port", str(port), ZK_HOSTS=elsewhere)
     lines = []
@@ -217,12 +220,12 @@ FAILS = r"worker-\d \(pid \d+\) has ended with status 2; its log ends: worker: S
     ("options", "restarts", "why"),
     [(SMALL, 0, FAILS), ((*SMALL, "--workers", "1", "--restart"), 5, ".*after 5 restarts in 60 s")],
 )
-def test_why_there_are_no_workers_is_said_in_one_line_with_status_3(lab, elsewhere, options, restarts, why):
+def test_worker_startup_failure_is_reported_with_status_3(lab, elsewhere, options, restarts, why):
     status, output, errors = lab.run("up", *options, ZK_HOSTS=elsewhere, SESSION_TIMEOUT_S="never")
     assert (status, output) == (3, "")
     assert re.match(f"lab: no workers: {why}", errors.splitlines()[-1])
     assert errors.count("is started again") == restarts
-    assert errors.count("\n") == 2 + 2 * restarts  # the first one: which ZooKeeper
+    assert errors.count("\n") == 2 + 2 * restarts  # the first line names the ZooKeeper
     assert lab.leftovers() == []
 
 
@@ -237,7 +240,7 @@ def test_a_worker_that_is_never_ready_is_named(monkeypatch):
 
 
 @pytest.mark.whole
-def test_a_zookeeper_that_nobody_reaches_is_said_with_status_3(lab):
+def test_unreachable_zookeeper_is_reported_with_status_3(lab):
     with nobody_listens() as nobody:  # it gives up by itself, long before RUN_S
         status, _, errors = lab.run("up", *SMALL, ZK_HOSTS=f"127.0.0.1:{nobody}")
     assert status == 3
@@ -251,29 +254,29 @@ DEAF = (
 
 
 @pytest.mark.whole
-def test_a_worker_that_will_not_end_is_killed(monkeypatch):
+def test_worker_that_ignores_sigterm_is_killed(monkeypatch):
     monkeypatch.setattr(workers, "END_S", 0.3)
-    said = []
-    with GuardedDirectory() as den:
-        crew = Workers(2, "nowhere:1", den, said.append, command=(sys.executable, "-c", DEAF))
-        with crew:
-            pids = [worker.pid for worker in crew.all]
-            until(lambda: all(w.log.read_text() for w in crew.all), lambda: said)
+    messages = []
+    with GuardedDirectory() as directory:
+        group = Workers(2, "nowhere:1", directory, messages.append, command=(sys.executable, "-c", DEAF))
+        with group:
+            pids = [worker.pid for worker in group.all]
+            until(lambda: all(w.log.read_text() for w in group.all), lambda: messages)
         assert not any(alive(pid) for pid in pids if pid is not None)
-    assert said == []
+    assert messages == []
 
 
 @pytest.mark.parametrize(("count", "needed"), [(1, "1"), (2, "3"), (3, "3"), (5, "5"), (9, "5")])
-def test_no_laboratory_takes_uploads_whose_jobs_can_never_end(monkeypatch, count, needed):
-    """One worker alone has no backup, and takes none."""
+def test_min_nodes_is_chosen_from_the_number_of_workers(monkeypatch, count, needed):
+    """A single worker has no backup, so it accepts no uploads."""
     monkeypatch.delenv("MIN_NODES", raising=False)
-    with GuardedDirectory() as den:
-        (first, *_) = Workers(count, "nowhere:1", den, print).all
+    with GuardedDirectory() as directory:
+        (first, *_) = Workers(count, "nowhere:1", directory, print).all
         assert first._environment["MIN_NODES"] == needed
 
 
-def test_a_command_that_does_not_exist_is_an_error_and_leaves_nothing():
-    with GuardedDirectory() as den:
-        crew = Workers(2, "nowhere:1", den, print, command=("/nowhere/python",))
-        with pytest.raises(workers.WorkersError, match="can't be started: No such file"), crew:
+def test_missing_worker_command_is_an_error():
+    with GuardedDirectory() as directory:
+        group = Workers(2, "nowhere:1", directory, print, command=("/nowhere/python",))
+        with pytest.raises(workers.WorkersError, match="can't be started: No such file"), group:
             pass
