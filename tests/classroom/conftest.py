@@ -1,4 +1,4 @@
-"""As tests/page, and the workers may be harmed from the page, as ``make lab`` has it."""
+"""These fixtures are those of tests/page, with fault injection from the page enabled as in ``make lab``."""
 
 from contextlib import suppress
 
@@ -15,18 +15,19 @@ PAGE = "0123abcd"
 
 @pytest.fixture(scope="package")
 def cluster_of_five(ensemble):
+    """Five workers that run in classroom mode."""
     with five_workers(ensemble, classroom=True) as cluster:
         yield cluster
 
 
 @pytest.fixture(autouse=True)
 def healed(cluster_of_five):
-    """Whatever a test has left of its faults ends with it."""
+    """After each test, heal the faults that it has left and release the lesson."""
     yield
     for worker in cluster_of_five.workers.all:
         order = {"pod": worker.pod, "fault": "heal", "page": PAGE}
         with suppress(httpx.TransportError):  # it was killed: the next test starts it again
             cluster_of_five.http.post(f"{worker.url}/faults/own", json=order)
-            # Of the master, if a page is open; the others refuse it.
+            # Only the master accepts this request, and only while a page is open.
             free = {"page": PAGE, "step": 0, "clicks": 0, "take": True, "leave": True}
             cluster_of_five.http.post(f"{worker.url}/lesson", json=free)

@@ -1,4 +1,4 @@
-"""A class votes from its phones: everybody once, and through a change of the master."""
+"""These tests check that each phone's vote is counted once, even across a master failover."""
 
 import asyncio
 import random
@@ -20,7 +20,7 @@ PHONES = 300
 
 @pytest.fixture
 def for_the_class(cluster):
-    """The second address of ``make lab OPTIONS=--share``: one can look there, and vote."""
+    """The shared address of ``make lab OPTIONS=--share``, where a visitor can watch and vote."""
     forwarder = Forwarder(0)
     leads = Leadership(cluster.hosts, lambda pod: forwarder.point_to(cluster.workers.port_of(pod)))
     with forwarder, leads:
@@ -28,7 +28,7 @@ def for_the_class(cluster):
 
 
 async def phone(client, url, number, ballot):
-    """Chooses within ten seconds, and says it again until it is counted; follows the question meanwhile."""
+    """Vote within ten seconds, and retry until the vote is counted."""
     await asyncio.sleep(random.Random(number).uniform(0, 10))
     vote = {"ballot": ballot, "voter": f"{number:016x}", "answer": number % 4}
     while True:
@@ -36,13 +36,14 @@ async def phone(client, url, number, ballot):
             reply = await client.post(f"{url}/vote", params=vote)
             if reply.status_code == 200:
                 return
-            assert reply.status_code in (403, 503), reply.text  # no master, or none whose page is open yet
+            assert reply.status_code in (403, 503), reply.text  # no master with an open page yet
         except httpx.TransportError:
-            pass  # it has crashed: nobody knows whether that vote was counted
+            pass  # the master has crashed, so the vote may or may not have been counted
         await asyncio.sleep(0.5)
 
 
 async def listens(client, url, ended):
+    """Follow the ballot's event stream until ``ended`` is set, and reconnect when the stream breaks."""
     while not ended.is_set():
         try:
             async with client.stream("GET", f"{url}/vote/events") as events:
@@ -54,9 +55,7 @@ async def listens(client, url, ended):
 
 
 @pytest.mark.whole
-def test_three_hundred_phones_are_counted_once_though_the_master_crashes_under_load(
-    tab, cluster, for_the_class
-):
+def test_300_votes_are_counted_once_despite_a_master_crash_under_load(tab, cluster, for_the_class):
     runs(tab)
     tab.page.select_option("#load", "4")
     ballot = "0.1"
@@ -70,12 +69,12 @@ def test_three_hundred_phones_are_counted_once_though_the_master_crashes_under_l
             await asyncio.gather(*(phone(client, for_the_class, number, ballot) for number in range(PHONES)))
             crash.cancel()
             ended.set()
-            for one in streams:
-                one.cancel()
+            for stream in streams:
+                stream.cancel()
             await asyncio.gather(*streams, return_exceptions=True)
 
-    with ThreadPoolExecutor(1) as beside:  # the browser's driver has a loop in this thread
-        beside.submit(asyncio.run, the_class()).result()
+    with ThreadPoolExecutor(1) as executor:  # the browser's driver has a loop in this thread
+        executor.submit(asyncio.run, the_class()).result()
 
     tab.says("#votes-said", f"{PHONES} have chosen")
     tab.press("#votes-show")
@@ -88,9 +87,7 @@ def test_three_hundred_phones_are_counted_once_though_the_master_crashes_under_l
 
 
 @pytest.mark.whole
-def test_a_vote_by_keyboard_is_heard_and_seen_by_all_when_who_runs_the_lesson_shows_it(
-    tab, tab_of, cluster, axe
-):
+def test_keyboard_vote_is_counted_and_only_the_presenter_can_show_it(tab, tab_of, cluster, axe):
     runs(tab)
     with tab.page.expect_response("**/lesson"):
         tab.press("#lesson-next")  # an earlier test may have shown the first question's answers

@@ -1,4 +1,4 @@
-"""Each fault from its pod's card: its effect, and its healing."""
+"""These tests inject each fault from a pod's card, check its effect, and heal it."""
 
 import re
 import time
@@ -12,22 +12,23 @@ pytestmark = pytest.mark.whole
 
 
 def press(tab, fault, pod, seconds=0):
-    """From the pod's card; 0: until it is healed."""
+    """Press a fault's button on the pod's card. With ``seconds=0`` the fault lasts until it is healed."""
     tab.page.select_option("#fault-time", str(seconds))
     tab.press(f"#cards button[aria-label='{fault} {pod}']")
 
 
 def is_said(tab, fault, pod):
-    """On its card: what is done to it, until it is healed."""
+    """Wait until the pod's card shows that the fault is active until it is healed."""
     tab.says(f".card:has([aria-label='heal {pod}'])", "until healed")
     tab.page.wait_for_selector(f"[aria-label='{fault} {pod}'][aria-pressed=true]")
 
 
 def all_alive(tab):
+    """Wait until the page shows five live pods."""
     tab.page.wait_for_function("() => document.querySelectorAll('.card:not(.gone)').length === 5")
 
 
-def test_a_pod_that_is_cut_off_loses_its_session_and_heals_by_its_button(tab, cluster):
+def test_cut_off_pod_loses_its_session_and_heals_by_its_button(tab, cluster):
     victim = cluster.who("worker")
 
     press(tab, "cut", victim.pod)
@@ -40,7 +41,7 @@ def test_a_pod_that_is_cut_off_loses_its_session_and_heals_by_its_button(tab, cl
     tab.says("#fault-said", f"healed {victim.pod}")
 
 
-def test_a_slow_pod_has_the_configuration_later(tab, cluster):
+def test_slow_pod_receives_the_configuration_late(tab, cluster):
     victim = cluster.who("worker")
     press(tab, "slow", victim.pod)
     is_said(tab, "slow", victim.pod)
@@ -48,7 +49,7 @@ def test_a_slow_pod_has_the_configuration_later(tab, cluster):
     tab.page.fill("#chunk", "321")
     tab.press("#publish button")
 
-    tab.says("#config-now", "has 321")  # an earlier one may have come "after", too
+    tab.says("#config-now", "has 321")  # the row of an earlier configuration may say "after" too
     row = f"#copies li:has-text('{victim.pod}')"
     tab.page.wait_for_selector(f"{row} >> text=has it after")
     lag = str(tab.page.text_content(row)).split("after ")[1].split(" ")[0]
@@ -56,7 +57,7 @@ def test_a_slow_pod_has_the_configuration_later(tab, cluster):
     press(tab, "heal", victim.pod)
 
 
-def test_a_pod_that_has_crashed_starts_again_with_its_disk(tab, cluster):
+def test_crashed_pod_restarts_with_its_disk(tab, cluster):
     victim, page = cluster.who("backup"), tab.page
 
     press(tab, "crash", victim.pod)
@@ -64,8 +65,8 @@ def test_a_pod_that_has_crashed_starts_again_with_its_disk(tab, cluster):
     is_said(tab, "crash", victim.pod)
     tab.says(".card.gone", victim.pod)
     eventually(lambda: "has crashed" in str(victim.unready()), what="what is left of it listens")
-    # The page says that it is still there by the same path.
-    with page.expect_response(lambda one: '"heal"' in str(one.request.post_data)) as answer:
+    # The page sends its heartbeat to the same path, so match the request's body.
+    with page.expect_response(lambda response: '"heal"' in str(response.request.post_data)) as answer:
         press(tab, "heal", victim.pod)
     assert not answer.value.json().get("fault"), "its card would go on saying that it has crashed"
     all_alive(tab)
@@ -74,13 +75,13 @@ def test_a_pod_that_has_crashed_starts_again_with_its_disk(tab, cluster):
         tab.says(f".card:nth-child({number})", f"worker-{number}", f"replica {number}")
 
 
-def test_a_master_that_was_cut_off_and_is_too_busy_to_answer_the_next_one_is_asked_again(tab, cluster):
+def test_new_master_retries_a_cut_off_old_master_that_does_not_answer(tab, cluster):
     old = cluster.who("master")
     press(tab, "cut", old.pod)
     is_said(tab, "cut", old.pod)
     with cluster.stopped(old):
         tab.says("#connection", "leads now")
-        tab.page.wait_for_timeout(2_500)  # the next one has waited for an answer by now
+        tab.page.wait_for_timeout(2_500)  # by now the new master's request has timed out
 
     is_said(tab, "cut", old.pod)
 
@@ -88,7 +89,7 @@ def test_a_master_that_was_cut_off_and_is_too_busy_to_answer_the_next_one_is_ask
     all_alive(tab)
 
 
-def test_what_a_page_has_harmed_heals_when_the_page_is_gone_and_its_master_too(cluster, tab_of):
+def test_fault_expires_when_its_page_and_the_master_are_gone(cluster, tab_of):
     tab = tab_of()
     master, victim = cluster.who("master"), cluster.who("worker")
     press(tab, "cut", victim.pod)
@@ -102,7 +103,7 @@ def test_what_a_page_has_harmed_heals_when_the_page_is_gone_and_its_master_too(c
     assert time.monotonic() - began > LEASE_S / 2, "it was not healed for another reason"
 
 
-def test_a_seed_is_a_surprise_that_ends_after_its_time(tab, cluster):
+def test_surprise_fault_is_determined_by_its_seed_and_expires(tab, cluster):
     tab.page.select_option("#fault-time", "5")
     tab.page.fill("#seed", "7")
 
@@ -122,13 +123,13 @@ def test_a_seed_is_a_surprise_that_ends_after_its_time(tab, cluster):
 
 
 def choose(tab, name, number):
-    """Return when it is so: a page that is closed before has asked for nothing."""
+    """Select an option and wait for the response, because a page that closes earlier may send nothing."""
     with tab.page.expect_response(re.compile("/(min-nodes|bench/load|bench/dial)$")) as answer:
         tab.page.select_option(f"#{name}", str(number))
     assert answer.value.ok
 
 
-def test_four_workers_are_enough_for_an_upload_under_the_next_master_too(tab, cluster):
+def test_min_nodes_setting_survives_a_master_failover(tab, cluster):
     choose(tab, "min_nodes", 4)
     try:
         cluster.kill(cluster.who("master"))

@@ -1,4 +1,4 @@
-"""Who knows none of the words, sits in the last row, or has but a phone."""
+"""These tests check the page for beginners, for the last row of a classroom, and for phones."""
 
 import pytest
 
@@ -9,7 +9,7 @@ pytestmark = pytest.mark.whole
 MEANT = "getComputedStyle(document.activeElement, '::after').content"
 
 
-def test_each_term_is_explained_where_it_stands_on_a_large_page_that_was_loaded_again_too(tab):
+def test_terms_are_explained_and_projector_mode_survives_a_reload(tab):
     tab.press("#projector")
     tab.goes_there()
     tab.page.wait_for_selector(".large #notes-verdict dfn")
@@ -23,7 +23,7 @@ def test_each_term_is_explained_where_it_stands_on_a_large_page_that_was_loaded_
     assert not tab.page.locator(".large").count()
 
 
-def test_a_phone_scrolls_to_what_there_is_to_see_and_a_lost_connection_hides_no_word(cluster, tab_of):
+def test_phone_scrolls_to_the_panel_and_connection_notice_hides_no_text(cluster, tab_of):
     del cluster
     tab = tab_of(viewport={"width": 360, "height": 640})
     tab.press("#lesson-open")
@@ -33,7 +33,7 @@ def test_a_phone_scrolls_to_what_there_is_to_see_and_a_lost_connection_hides_no_
     tab.page.wait_for_function(f"() => scrollY && Math.abs({panel} - {words_end}) < 5")
 
     tab.page.route("**/events*", lambda route: route.abort())
-    tab.press("#show-logs")  # which connects anew
+    tab.press("#show-logs")  # this reconnects the event stream
     tab.page.wait_for_selector(".lost")
 
     at = "([x, y]) => document.elementFromPoint(x, y).closest('[id]').id"

@@ -1,4 +1,7 @@
-"""The page behind a proxy that shows it in a folder, as JupyterHub does; the worker sees that, or doesn't."""
+"""These tests check the page behind a proxy that serves it under a path prefix, as JupyterHub does.
+
+The proxy either strips the prefix or passes it on to the worker.
+"""
 
 import http.client
 import threading
@@ -17,7 +20,7 @@ FOLDER = "/user/jane/proxy/8080"
 
 @pytest.fixture(params=["strips the folder", "leaves it"])
 def passer(request, entrance):
-    """A proxy; what is outside of the folder is another's."""
+    """The address of a proxy that forwards requests below ``FOLDER`` and answers all others with 404."""
 
     class Passer(BaseHTTPRequestHandler):
         def pass_on(self):
@@ -27,7 +30,7 @@ def passer(request, entrance):
             path = self.path.removeprefix(FOLDER) or "/" if "strips" in request.param else self.path
             server = http.client.HTTPConnection(urlsplit(entrance).netloc, timeout=PATIENCE_S)
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            with suppress(OSError):  # one of both has gone
+            with suppress(OSError):  # the browser or the worker has disconnected
                 server.request(self.command, path, body or None, dict(self.headers))
                 answer = server.getresponse()
                 self.send_response(answer.status)
@@ -48,13 +51,13 @@ def passer(request, entrance):
         server.block_on_close = False  # a page's stream ends with its next event
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
-        # A slash that is missing at the end is seen by no worker: the page adds it.
+        # If the prefix is stripped, no worker sees that the final slash is missing. The page adds it.
         yield f"http://127.0.0.1:{server.server_port}{FOLDER}" + "/" * (request.param == "leaves it")
         server.shutdown()
         thread.join()
 
 
-def test_everything_on_the_page_is_in_the_folder_in_which_it_is_shown(cluster, tab_of, passer):
+def test_all_links_and_requests_stay_below_the_proxy_prefix(cluster, tab_of, passer):
     del cluster
     tab = tab_of(passer)
     tab.press("#lesson-open")
@@ -67,8 +70,8 @@ def test_everything_on_the_page_is_in_the_folder_in_which_it_is_shown(cluster, t
 
     links = tab.page.eval_on_selector_all("a[href]", "all => all.map((one) => one.href)")
     assert len(links) >= 7
-    asked = tab.requests[tab.requests.index(f"{passer.rstrip('/')}/") :]
-    assert {urlsplit(url).path.startswith(f"{FOLDER}/") for url in [*links, *asked]} == {True}
+    requested = tab.requests[tab.requests.index(f"{passer.rstrip('/')}/") :]
+    assert {urlsplit(url).path.startswith(f"{FOLDER}/") for url in [*links, *requested]} == {True}
     for link in links:
-        assert tab.page.request.get(link).status in (200, 410), link  # 410: what an earlier test has harmed
+        assert tab.page.request.get(link).status in (200, 410), link  # 410: damaged by an earlier test
     assert not tab.errors

@@ -1,4 +1,7 @@
-"""The nine steps, by a student alone: the keyboard is enough, and the place is kept."""
+"""These tests check the lesson's nine steps for a single student, and the layout of the page.
+
+The keyboard is enough to do the lesson, and the page remembers the current step.
+"""
 
 import re
 
@@ -11,18 +14,18 @@ from tests.client import TRIES
 pytestmark = pytest.mark.whole
 
 STEP_MS = 400_000  # a step waits for up to two minutes, several times
-CLICKS = 12  # a step has four at most, and asks for them again where a write took too long
+CLICKS = 12  # a step has at most four clicks, but asks to repeat them if a write took too long
 
 
 def did(tab):
-    """What the lesson says when a click has ended."""
+    """Wait until the action of a click has ended, and return the lesson's text."""
     script = """() => !document.querySelector("#lesson-do").disabled
         && document.querySelector("#lesson-words").textContent"""
     return tab.page.wait_for_function(script, timeout=STEP_MS).json_value()
 
 
 def come_to(tab, step, clicks):
-    """The lesson, in this step, after so many of its clicks."""
+    """Open the lesson, go to the given step, and perform that many of the step's clicks."""
     tab.press("#lesson-open")
     while not str(tab.page.text_content("#lesson-title")).startswith(f"{step} of 9"):
         tab.press("#lesson-next")
@@ -33,16 +36,16 @@ def come_to(tab, step, clicks):
 
 
 def done_whole(tab):
-    """Every click of a step; what the lesson says in the end."""
+    """Perform every click of the current step, and return the lesson's final text."""
     for _ in range(CLICKS):
         assert did(tab).startswith(("Predict: ", "Not seen: "))
         tab.page.keyboard.press("Enter")
-        if "See: " in (said := did(tab)):
-            return said
-    raise AssertionError(said)
+        if "See: " in (text := did(tab)):
+            return text
+    raise AssertionError(text)
 
 
-# What must be on the screen when a step says what is to be seen.
+# For each step: a selector, and the words that it must show when the step reports its observation.
 SEEN = (
     ("#said", "stored on two disks"),
     ("#job-state", "Done"),
@@ -57,18 +60,18 @@ SEEN = (
 
 
 @pytest.mark.timeout(900)
-def test_one_key_does_the_lesson(tab, cluster, axe):
+def test_whole_lesson_can_be_done_with_the_enter_key(tab, cluster, axe):
     tab.page.set_viewport_size({"width": 1366, "height": 768})
     tab.press("#lesson-open")
     for number, (selector, *words) in enumerate(SEEN, 1):
         tab.says("#lesson-title", f"{number} of 9")
-        said = done_whole(tab)
-        if number == 2:  # "The job is done": this one, too
+        text = done_whole(tab)
+        if number == 2:  # the lesson says "The job is done", so every job must be done
             jobs = cluster.http.get(f"{cluster.master_url()}/jobs").json()
             assert {job["state"] for job in jobs} == {"done"}
             assert not tab.page.locator("#lanes .open").count(), "the answer that was heard is on the trail"
-        assert said.startswith("Predict: "), said  # beside what there is to see
-        assert "Why: " not in said
+        assert text.startswith("Predict: "), text  # the prediction stays beside the observation
+        assert "Why: " not in text
         tab.says(selector, *words)
         tab.page.keyboard.press("Enter")
         assert re.fullmatch("See: .*Why: .*", did(tab))
@@ -87,7 +90,7 @@ def test_one_key_does_the_lesson(tab, cluster, axe):
     assert not serious_faults(tab.page, axe)
 
 
-def test_one_button_stands_out(tab):
+def test_exactly_one_button_is_highlighted(tab):
     filled = """() => [...document.querySelectorAll("button")].filter((one) => one.offsetWidth
         && getComputedStyle(one).color === "rgb(255, 255, 255)").map((one) => one.id)"""
     tab.page.wait_for_selector("#lesson-open")
@@ -96,18 +99,18 @@ def test_one_button_stands_out(tab):
     assert tab.page.evaluate(filled) == ["lesson-do"]
 
 
-def test_a_step_that_ends_otherwise_says_so_and_not_what_was_to_be_seen(tab):
+def test_step_with_an_unexpected_outcome_says_not_seen(tab):
     come_to(tab, 4, 0)
     tab.page.route("**/bench/write", lambda route: route.abort())
 
     tab.press("#lesson-do")
 
-    said = did(tab)
-    assert said.startswith("Not seen: write in doubt: no answer")
-    assert "Do this step again" in said
+    text = did(tab)
+    assert text.startswith("Not seen: write in doubt: no answer")
+    assert "Do this step again" in text
 
 
-def test_the_lesson_is_left_in_the_middle_of_a_click_and_taken_up_again_there(tab):
+def test_leaving_a_step_midway_heals_it_and_a_reload_keeps_the_place(tab):
     come_to(tab, 3, 0)
     tab.press("#lesson-do")
     tab.page.wait_for_selector(".harmed")
@@ -129,13 +132,14 @@ def test_the_questions_are_printed_with_their_style(tab):
 
 
 def on_the_strip(tab):
+    """Return the titles of the events on the timeline strip."""
     return set(tab.page.eval_on_selector_all(".lane i", "all => all.map((one) => one.title)"))
 
 
-def test_a_reload_shows_what_has_happened_and_the_keyboard_reads_it(tab):
-    earlier = on_the_strip(tab)  # may grow too old in the meantime
+def test_timeline_survives_a_reload_and_can_be_read_by_keyboard(tab):
+    earlier = on_the_strip(tab)  # these events may expire during the test
     tab.press("#sample-text")
-    tab.says("#ended", "words.txt: Done in")  # this one, and not an earlier test's
+    tab.says("#ended", "words.txt: Done in")  # this test's job, not an earlier one
     tab.says("#lanes", "two disks had it")
     happened = on_the_strip(tab) - earlier
 
@@ -146,11 +150,11 @@ def test_a_reload_shows_what_has_happened_and_the_keyboard_reads_it(tab):
     assert happened
     assert happened <= on_the_strip(tab)
     tab.page.focus("#strip-lanes")
-    told = set()
+    announced = set()
     for _ in range(6):
         tab.page.keyboard.press("ArrowLeft")
-        told.add(str(tab.page.text_content("#strip-said")).split("  ")[1])
-    assert {"words.txt is uploaded", "words.txt: done"} <= told
+        announced.add(str(tab.page.text_content("#strip-said")).split("  ")[1])
+    assert {"words.txt is uploaded", "words.txt: done"} <= announced
 
 
 def test_a_panel_fills_the_screen_at_twice_the_size_until_escape(tab):
@@ -165,7 +169,7 @@ def test_a_panel_fills_the_screen_at_twice_the_size_until_escape(tab):
 
 def test_all_areas_are_on_one_screen(tab):
     tab.press("#sample-picture")
-    tab.says("#ended", "dusk.jpg: Done in")  # this one, and not the last test's
+    tab.says("#ended", "dusk.jpg: Done in")  # this test's job, not an earlier one
     tab.page.wait_for_selector("#pictures figure:nth-of-type(2)")
     tab.press("#quorum button[value=write]")
     tab.says("#quorum-said", "wrote")
@@ -180,17 +184,17 @@ def test_all_areas_are_on_one_screen(tab):
         tab.press("#projector")
 
 
-def test_a_sample_is_shared_among_all_pods(tab):
-    did = set()
+def test_sample_job_is_shared_among_all_pods(tab):
+    participants = set()
     for _ in range(TRIES):  # at first every pod but the master has yet to start its job process
-        with tab.page.expect_response("**/upload"):  # what is said before is of the last one
+        with tab.page.expect_response("**/upload"):  # until then the page shows the previous upload
             tab.press("#sample-picture")
         tab.says("#said", "stored on two disks")
         tab.says("#job-state", "Done in")
         tab.says(".phase:last-child .count", "50 of 50")
-        did |= {share[0] for share in tab.says(".phase:last-child p", " ").split(" · ")}
-        if did == set("ABCDE"):
+        participants |= {share[0] for share in tab.says(".phase:last-child p", " ").split(" · ")}
+        if participants == set("ABCDE"):
             break
 
-    assert did == set("ABCDE")
+    assert participants == set("ABCDE")
     tab.says("#config-said", "published chunk_size 20", "to suit dusk.jpg")

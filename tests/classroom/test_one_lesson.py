@@ -1,4 +1,4 @@
-"""One page runs the lesson, and always has a place; the others look on."""
+"""These tests check that one page runs the lesson and always gets an event stream, while others watch."""
 
 import socket
 from contextlib import ExitStack
@@ -14,15 +14,13 @@ ASKS = b"GET /events?page%b HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 
 def runs(tab):
-    """Opens the lesson; returns when the master has it so."""
+    """Open the lesson, and wait until the master has recorded that this page runs it."""
     with tab.page.expect_response("**/lesson") as answer:
         tab.press("#lesson-open")
     assert answer.value.ok
 
 
-def test_a_second_page_looks_on_until_it_takes_the_lesson_over_and_a_new_master_knows_it(
-    tab, tab_of, cluster
-):
+def test_second_page_takes_over_the_lesson_and_keeps_it_after_failover(tab, tab_of, cluster):
     runs(tab)
     other = tab_of()
     other.press("#lesson-open")
@@ -39,16 +37,16 @@ def test_a_second_page_looks_on_until_it_takes_the_lesson_over_and_a_new_master_
     other.press("#lesson-do")
     tab.says("#lesson-words", "Another page runs the lesson")
     cluster.kill(cluster.who("master"))
-    for one in (tab, other):
-        one.says("#connection", "leads now")
+    for viewer in (tab, other):
+        viewer.says("#connection", "leads now")
     other.page.wait_for_selector("#lesson-next:enabled")
     assert tab.page.is_disabled("#lesson-next")
 
 
 @pytest.mark.parametrize("others", [b"", b"&look"])
-def test_who_runs_the_lesson_has_a_place_among_three_hundred_pages(tab, cluster, others):
+def test_presenter_gets_a_stream_among_300_pages(tab, cluster, others):
     if not others:
-        runs(tab)  # among those that only look, any other page has a place
+        runs(tab)  # among view-only pages, an ordinary page gets a stream without running the lesson
     url = urlsplit(cluster.master_url())
     with ExitStack() as open_pages:
 
@@ -65,4 +63,4 @@ def test_who_runs_the_lesson_has_a_place_among_three_hundred_pages(tab, cluster,
 
         tab.says("#connection", "Connected to the master")
         if not others:
-            tab.says("#lesson-words", "Predict: ")  # it goes on by itself
+            tab.says("#lesson-words", "Predict: ")  # the lesson resumes by itself

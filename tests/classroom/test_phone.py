@@ -1,4 +1,4 @@
-"""The phone's page says "counted" only for a vote that the master has in the current round."""
+"""These tests check that a phone says "counted" only for a vote that the master has in the current round."""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""The register with its dial: the same clicks and faults for both protocols, and a verdict on each."""
+"""These tests check the register with adjustable W and R, and the checker's verdict on each protocol.
+
+Both protocols receive the same operations and the same faults.
+"""
 
 import pytest
 
@@ -11,31 +14,35 @@ pytestmark = pytest.mark.whole
 
 
 def begin(tab, w, r):
-    """A new round, with nothing recorded yet."""
+    """Start a new round with the given quorum sizes and an empty history."""
     for name, value in (("w", 1 + w % 5), ("w", w), ("r", 1 + r % 5), ("r", r)):
         choose(tab, name, value)
-        # The next order says both: it must not take an older one's for this.
+        # The next request sends both W and R, so wait until the page has this value.
         script = "([name, value]) => document.querySelectorAll(`#overlap i.${name}`).length === value"
         tab.page.wait_for_function(script, arg=[name, value])
     tab.says("#overlap", f"R+W={w + r}")
     tab.says("#full-verdict", "nothing to judge yet")
-    # A link that an order cut stays cut, and its replica has a host all the same.
+    # A link that an operation has cut stays cut, so wait only until every replica has a host.
     tab.page.wait_for_function("""() => !document.querySelector(".replica[title*=': no host']")""")
 
 
 def ask(tab, op, value="", *replicas):
-    """Write or read by both protocols, at these replicas alone, if any are named; what is said of each."""
+    """Write or read with both protocols, and return the page's message for each.
+
+    If replicas are given, the operation reaches only those.
+    """
     script = "async ([op, value, more]) => (await import('/static/quorum.js')).ask(op, value, more)"
     tab.page.evaluate(script, [op, value, {"replicas": replicas} if replicas else {}])
-    return [str(tab.page.text_content(f"#{one}-said")) for one in ("quorum", "notes")]
+    return [str(tab.page.text_content(f"#{panel}-said")) for panel in ("quorum", "notes")]
 
 
 def hosts(tab, replicas):
+    """Return the names of the pods that host the given replicas."""
     boxes = (f"#replicas li:nth-child({replica}) .host .heard" for replica in replicas)
     return [str(tab.page.text_content(box)) for box in boxes]
 
 
-def test_the_notes_protocol_reads_what_was_overwritten_and_the_full_one_never_with_the_same_clicks(tab):
+def test_same_clicks_give_a_stale_read_only_in_the_short_protocol(tab):
     begin(tab, 3, 3)
     ask(tab, "write", "red")
     ask(tab, "write", "green", 1, 4, 5)
@@ -60,16 +67,16 @@ def test_the_notes_protocol_reads_what_was_overwritten_and_the_full_one_never_wi
     assert sorted(stale_read.answered_by) == sorted(hosts(tab, (1, 2, 3)))
 
 
-def test_small_quorums_are_convicted_in_ten_rounds_of_faults(tab):
+def test_small_quorums_cause_a_violation_within_ten_rounds_of_faults(tab):
     begin(tab, 2, 2)
     tab.says("#overlap", "stale reads, mostly after a fault")
     few, most = hosts(tab, (1, 5)), hosts(tab, (2, 3, 4))
     choose(tab, "load", 8)
 
-    for _ in range(10):  # a minute, where nothing else is in the way
+    for _ in range(10):  # about a minute on an idle machine
         if "VIOLATED" in str(tab.page.text_content("#full-verdict")):
             break
-        # Three miss what the other two store, and then answer alone.
+        # Three replicas miss the writes that the other two store, and then answer reads alone.
         for pods, fault, wait_ms in (
             (most, "cut", 1000),
             (few, "cut", 2200),
@@ -80,7 +87,7 @@ def test_small_quorums_are_convicted_in_ten_rounds_of_faults(tab):
                 press(tab, fault, pod, seconds=15)
             tab.page.wait_for_timeout(wait_ms)
 
-    # After the last round, too.
+    # The violation may appear only after the last round.
     tab.says("#full-verdict", "VIOLATED", "although")
     choose(tab, "load", 0)
 
@@ -99,12 +106,12 @@ def test_the_verdict_and_the_value_survive_a_change_of_master(tab, cluster):
     tab.says("#full-verdict", "no wrong answer so far: 2 operations ")
     assert tab.page.locator(".replica.answered").count()
     cluster.http.post(f"{cluster.master_url()}/bench/write", json={"page": PAGE, "value": "another's"})
-    tab.page.wait_for_function("() => !document.querySelector('.replica.answered')")  # not this one
+    tab.page.wait_for_function("() => !document.querySelector('.replica.answered')")  # another page wrote
     cluster.heal()
     all_alive(tab)
 
 
-def test_a_load_that_a_page_wants_goes_on_under_the_next_master(tab, cluster):
+def test_load_continues_after_failover_unless_it_was_stopped(tab, cluster):
     begin(tab, 3, 3)
     choose(tab, "load", 2)
     tab.says("#full-verdict", "no wrong answer so far")
@@ -121,12 +128,12 @@ def test_a_load_that_a_page_wants_goes_on_under_the_next_master(tab, cluster):
     cluster.http.post(f"{old.url}/bench/load", json={"clients": 0})  # another page ends it
     tab.page.wait_for_function("() => document.querySelector('#load').value === '0'")
     cluster.kill(old)
-    asked = tab.requests.copy()
+    earlier_requests = tab.requests.copy()
     tab.says("#connection", f"{cluster.new_master(other_than=old).pod} leads now")
-    assert not any("/bench/load" in url for url in tab.requests[len(asked) :])
+    assert not any("/bench/load" in url for url in tab.requests[len(earlier_requests) :])
 
 
-def test_what_nobody_answers_is_in_doubt_and_the_choice_shows_what_is_known(tab):
+def test_unanswered_quorum_change_is_in_doubt_and_shows_the_known_value(tab):
     begin(tab, 3, 3)
     tab.page.route("**/bench/dial", lambda route: route.abort())
 
@@ -136,7 +143,7 @@ def test_what_nobody_answers_is_in_doubt_and_the_choice_shows_what_is_known(tab)
     assert tab.page.input_value("#w") == "3"
 
 
-# What would do, and what is wrong in each order then.
+# ORDERS holds valid request bodies. Each entry of BAD overrides fields to make a body invalid.
 ORDERS = {
     "faults": {"pod": "worker-1", "fault": "cut", "page": PAGE},
     "lesson": {"page": PAGE, "step": 1, "clicks": 0, "take": True},
@@ -154,10 +161,10 @@ BAD = {
 
 
 @pytest.mark.parametrize("path", BAD)
-def test_a_bad_order_is_refused_in_a_sentence(tab, cluster, path):
+def test_invalid_request_is_refused_with_a_message(tab, cluster, path):
     del tab  # a page is open
-    of_nobody = [{"pod": pod} for pod in NOBODY if path == "faults"]
-    for wrong in (*BAD[path], *of_nobody):
+    unknown_pods = [{"pod": pod} for pod in NOBODY if path == "faults"]
+    for wrong in (*BAD[path], *unknown_pods):
         answer = cluster.http.post(f"{cluster.master_url()}/{path}", json=ORDERS.get(path, {}) | wrong)
-        assert answer.status_code == (503 if wrong in of_nobody else 400), wrong
+        assert answer.status_code == (503 if wrong in unknown_pods else 400), wrong
         assert ("min_nodes" if path == "min-nodes" else " ") in answer.json()["error"]

@@ -1,6 +1,7 @@
-"""A real browser before five real processes: Debian's Chromium, driven by Playwright.
+"""These fixtures put a real browser in front of five worker processes.
 
-It comes in through the one port that always leads to the master.
+The browser is Debian's Chromium, driven by Playwright. It connects through the port that is always
+forwarded to the master.
 """
 
 import itertools
@@ -16,14 +17,14 @@ from tests.worker.conftest import as_file, cluster, cluster_of_five, noise
 __all__ = ["cluster", "cluster_of_five"]
 
 PATIENCE_MS = 1000 * PATIENCE_S
-# Chromium drops what it is loading when an address of this machine changes, and each container is one.
+# Chromium aborts a page load when the machine's addresses change, as they do with each new container.
 VISITS = 6
 BLANK_MS = 10_000
 
 
 @pytest.fixture(scope="package")
 def entrance(cluster_of_five):
-    """The address of the master, as ``make lab`` has it."""
+    """The address that is always forwarded to the master, as in ``make lab``."""
     workers = cluster_of_five.workers
     with Forwarder(0) as forwarder:
         hosts = cluster_of_five.hosts
@@ -32,7 +33,7 @@ def entrance(cluster_of_five):
 
 
 class Tab:
-    """One page, and what happened in it."""
+    """A browser tab that records its requests and its JavaScript errors."""
 
     def __init__(self, page, url):
         self.page = page
@@ -45,7 +46,7 @@ class Tab:
         page.on("pageerror", lambda error: self.errors.append(str(error)))
 
     def open(self):
-        """Have the page, and the five pods on it."""
+        """Load the page, and wait until it shows five live pods."""
         self.goes_there()
         try:
             self.page.wait_for_function("() => document.querySelectorAll('.card:not(.gone)').length >= 5")
@@ -55,8 +56,8 @@ class Tab:
             raise AssertionError(f"five pods were never there; the page says {shown}") from error
 
     def goes_there(self):
-        """As a person would: again, where the network of this machine has changed (a container came)."""
-        from playwright.sync_api import Error  # where it is missing, nothing here runs
+        """Load the page, and retry if a change of the machine's network aborts the load."""
+        from playwright.sync_api import Error  # imported late: Playwright may be missing
 
         for _ in range(VISITS):
             with suppress(Error):
@@ -67,7 +68,7 @@ class Tab:
         raise AssertionError(f"no page at {self.url} in {VISITS} visits")
 
     def says(self, selector, *words):
-        """Wait until all these words stand there; all that does."""
+        """Wait until the element contains all the words, and return its whole text."""
         script = """([selector, words]) => {
             const text = document.querySelector(selector)?.textContent ?? "";
             return words.every((word) => text.includes(word)) ? text : null;
@@ -80,11 +81,14 @@ class Tab:
             raise AssertionError(f"{selector} never said {words}; it says {last!r}") from error
 
     def press(self, button):
-        """By keyboard: pictures that come above move it from under a mouse between its going down and up."""
+        """Press a button by keyboard.
+
+        A mouse click can miss: a picture that loads above the button can move it in the middle of the click.
+        """
         self.page.press(button, "Enter")
 
     def send(self, data, name=None, kind="equalize"):
-        """As a person does: choose a file, and a job, and press the button."""
+        """Upload as a user does: choose a file, choose a job, and press the button."""
         self.sent = name or f"photo-{next(_numbers)}.tif"
         self.choose(data, self.sent)
         self.page.select_option("#kinds", kind)
@@ -92,16 +96,17 @@ class Tab:
         self.page.click("#upload button")
 
     def choose(self, data, name):
+        """Select a file in the upload form without sending it."""
         file = {"name": name, "mimeType": "application/octet-stream", "buffer": data}
         self.page.set_input_files("#drop input", files=[file])
 
     def follows(self, *words):
-        """Wait until the job that was sent is shown, in a state that says so."""
+        """Wait until the page shows the uploaded job, with these words in its state."""
         self.says("#job-name", self.sent)
         self.says("#job-state", *words)
 
     def has_cells(self, more_than):
-        """Wait until so many tasks of the job that is shown are done."""
+        """Wait until more than ``more_than`` tasks of the displayed job are done."""
         script = "(least) => document.querySelectorAll('.cells i:not([class=\"\"])').length > least"
         self.page.wait_for_function(script, arg=more_than)
 
@@ -111,7 +116,10 @@ _numbers = itertools.count()
 
 @pytest.fixture
 def tab_of(browser, entrance):
-    """Opens pages, each in a context of its own (other arguments are that one's), and waits for the pods."""
+    """A function that opens a page in a new browser context and waits for the pods.
+
+    With ``blank=True`` it loads nothing. Other keyword arguments are options of the context.
+    """
     contexts = []
 
     def opened(url=entrance, *, blank=False, **options):
@@ -130,7 +138,7 @@ def tab_of(browser, entrance):
 
 @pytest.fixture
 def tab(cluster, tab_of):
-    """A page before five workers in order. It may have raised nothing."""
+    """A page in front of five healthy workers. A JavaScript error fails the test."""
     del cluster
     tab = tab_of()
     yield tab
@@ -138,4 +146,5 @@ def tab(cluster, tab_of):
 
 
 def photo(height=400, width=500):
+    """Return a TIFF file with a new random picture."""
     return as_file(noise(height, width))

@@ -1,4 +1,4 @@
-"""For everybody: axe-core finds no serious fault, the keyboard is enough, nothing is too wide."""
+"""These tests check accessibility: axe-core's rules, use by keyboard, and the width of the page."""
 
 import pytest
 
@@ -36,7 +36,7 @@ def test_nothing_is_wider_than_the_screen(cluster, tab):
         assert tab.page.evaluate("document.documentElement.scrollWidth") <= width
 
 
-def test_the_keyboard_is_enough(tab):
+def test_page_can_be_used_by_keyboard_alone(tab):
     reached = set()
     for _ in range(40):
         tab.page.keyboard.press("Tab")
@@ -52,7 +52,7 @@ def test_the_keyboard_is_enough(tab):
     tab.says("#config-said", "published chunk_size 512")
 
 
-def test_what_changes_is_said_to_a_screen_reader(tab):
-    for said in ("connection", "said", "ended", "config-said", "quorum-said"):
-        assert tab.page.get_attribute(f"#{said}", "role") == "status"
+def test_status_changes_are_announced_to_a_screen_reader(tab):
+    for element_id in ("connection", "said", "ended", "config-said", "quorum-said"):
+        assert tab.page.get_attribute(f"#{element_id}", "role") == "status"
     assert tab.page.locator("section[aria-labelledby]").count() >= 7

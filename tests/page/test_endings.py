@@ -1,4 +1,7 @@
-"""What became of a request is said as it is: done, refused, or in doubt. And nothing is taken from a hand."""
+"""These tests check that the page reports a request correctly as done, refused or in doubt.
+
+They also check that an update takes away neither typed text nor the keyboard focus.
+"""
 
 import pytest
 
@@ -34,7 +37,7 @@ def test_an_upload_that_was_aborted_is_sent_again_under_another_key(tab):
         ("#publish button", "**/config", "#config-said"),
     ],
 )
-def test_what_nobody_answers_is_in_doubt_and_not_refused(tab, button, path, where):
+def test_unanswered_request_is_in_doubt_and_not_refused(tab, button, path, where):
     tab.page.route(path, lambda route: route.abort())
 
     tab.press(button)
@@ -42,7 +45,7 @@ def test_what_nobody_answers_is_in_doubt_and_not_refused(tab, button, path, wher
     tab.says(where, "in doubt", "no answer")
 
 
-def test_what_is_typed_stays_until_it_is_published(tab, cluster):
+def test_typed_chunk_size_stays_until_it_is_published(tab, cluster):
     tab.page.fill("#chunk", "77")
     tab.page.focus("#publish button")
     cluster.configure(555)
@@ -58,7 +61,7 @@ def test_what_is_typed_stays_until_it_is_published(tab, cluster):
     assert tab.page.input_value("#chunk") == "444"
 
 
-def test_a_finger_on_an_old_job_stays_there_while_another_job_runs(tab, cluster):
+def test_focus_stays_on_an_old_job_while_another_job_runs(tab, cluster):
     tab.send(photo(), "old.tif")
     tab.says("#jobs tr:first-child", "old.tif", "done")
     tab.page.focus("#jobs tr:first-child button")

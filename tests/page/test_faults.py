@@ -1,4 +1,4 @@
-"""What the page shows when pods die: a class watches this on the projector."""
+"""These tests check what the page shows when pods fail, which a class watches on the projector."""
 
 import time
 
@@ -13,7 +13,7 @@ from tests.page.conftest import photo
 pytestmark = pytest.mark.whole
 
 
-def test_the_master_is_killed_in_mid_job_and_the_page_sees_the_job_to_its_end(tab, cluster, tab_of):
+def test_page_follows_a_job_to_its_end_across_a_master_crash(tab, cluster, tab_of):
     cluster.configure(6)
     old = cluster.who("master")
     with cluster.holding(cluster.plain()):
@@ -38,7 +38,7 @@ def test_the_master_is_killed_in_mid_job_and_the_page_sees_the_job_to_its_end(ta
         page.says(".phase:nth-child(2) .count", "400 of 400")
 
 
-def test_a_new_master_is_seen_within_a_second_of_its_taking_over(tab, cluster):
+def test_page_shows_a_new_master_within_one_heartbeat_interval(tab, cluster):
     for _ in range(2):
         old = cluster.who("master")
         cluster.kill(old)
@@ -47,24 +47,24 @@ def test_a_new_master_is_seen_within_a_second_of_its_taking_over(tab, cluster):
 
         tab.says("#connection", f"{new.pod} leads now")
 
-        # A busy machine gets some slack; who waits for the stream to say that it still lives, gets none.
+        # The limit allows for a busy machine, but fails a page that waits for the stream's heartbeat.
         assert time.monotonic() - began < _BEAT_S
         cluster.heal()
         bars = "all => all.map((one) => [one.title, one.offsetLeft, one.offsetLeft + one.offsetWidth])"
-        led = tab.page.eval_on_selector_all(".leader", bars)
-        ended = max(to for title, _, to in led if title.startswith(old.pod))
-        assert all(abs(ended - since) > 5 for _, since, _ in led), "for some seconds nobody led"
+        leader_bars = tab.page.eval_on_selector_all(".leader", bars)
+        ended = max(to for title, _, to in leader_bars if title.startswith(old.pod))
+        assert all(abs(ended - since) > 5 for _, since, _ in leader_bars), "for some seconds nobody led"
 
 
-def test_a_page_that_came_to_a_worker_says_so_and_finds_the_master(cluster, tab_of):
+def test_page_served_by_a_worker_says_so_and_finds_the_master(cluster, tab_of):
     worker, master = cluster.who("worker"), cluster.who("master")
-    with Forwarder(0) as door:
-        door.point_to(worker.port)
-        tab = tab_of(url=f"http://127.0.0.1:{door.port}", blank=True)
+    with Forwarder(0) as forwarder:
+        forwarder.point_to(worker.port)
+        tab = tab_of(url=f"http://127.0.0.1:{forwarder.port}", blank=True)
         tab.goes_there()
         tab.says("#connection", f"{worker.pod} is a worker: the master is {master.pod}")
 
-        door.point_to(master.port)
+        forwarder.point_to(master.port)
 
         tab.says("#connection", f"Connected to the master, {master.pod}")
 
@@ -73,7 +73,7 @@ def test_a_page_that_came_to_a_worker_says_so_and_finds_the_master(cluster, tab_
     ("lost", "times", "said"),
     [("page.js", 2, "Connected to"), ("stream.js", 2, "Connected to"), ("stream.js", None, "Reload it.")],
 )
-def test_a_page_that_lost_a_script_on_the_way_starts_again_or_says_so(cluster, tab_of, lost, times, said):
+def test_page_reloads_or_says_so_when_a_script_fails_to_load(cluster, tab_of, lost, times, said):
     del cluster
     tab = tab_of(blank=True)
     tab.page.route(f"**/static/{lost}", lambda route: route.abort("connectionreset"), times=times)
@@ -97,7 +97,7 @@ def test_a_worker_that_dies_goes_grey_and_its_tasks_move(tab, cluster):
     tab.page.wait_for_function("() => document.querySelectorAll('.card:not(.gone)').length === 5")
 
 
-def test_a_replica_that_missed_a_write_is_shown_stale_and_written_back(tab, cluster):
+def test_replica_that_missed_a_write_is_shown_stale_and_written_back(tab, cluster):
     tab.page.fill("#value", "before")
     tab.press("#quorum button[value=write]")
     tab.says("#quorum-said", "wrote version")
@@ -113,15 +113,15 @@ def test_a_replica_that_missed_a_write_is_shown_stale_and_written_back(tab, clus
 
     for _ in range(30):  # two of five are stale: a read of three asks one of them nine times out of ten
         tab.press("#quorum button[value=read]")
-        said = tab.says("#quorum-said", "read version", "after")
-        if "stale" in said and "written back to" in said:
+        message = tab.says("#quorum-said", "read version", "after")
+        if "stale" in message and "written back to" in message:
             break
 
-    assert "stale" in said
+    assert "stale" in message
     tab.page.wait_for_selector(".replica.back")
 
 
-def test_too_few_replicas_refuse_in_a_sentence(tab, cluster):
+def test_read_with_too_few_replicas_is_refused_with_a_message(tab, cluster):
     for victim in cluster.plain():
         cluster.kill(victim)
     tab.page.wait_for_function("() => document.querySelectorAll('.replica.offline').length === 3")
@@ -131,7 +131,7 @@ def test_too_few_replicas_refuse_in_a_sentence(tab, cluster):
     tab.says("#quorum-said", "read refused", "replicas are needed")
 
 
-def test_an_upload_waits_for_its_five_workers_whatever_a_class_has_chosen_before(tab, cluster):
+def test_upload_waits_for_five_workers_despite_a_classroom_setting(tab, cluster):
     with visit(cluster.hosts) as client:
         publish(client, {"min_nodes": 4})
     victim = cluster.who("worker")

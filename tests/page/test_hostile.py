@@ -1,4 +1,4 @@
-"""Names, log lines and other sites that mean no good."""
+"""These tests check the page against malicious names and log lines, other hosts, and too many streams."""
 
 import json
 import re
@@ -25,8 +25,8 @@ class _EvilLog(BaseHTTPRequestHandler):
         for number, line in enumerate(
             [EVIL, "</li><script>window.hacked=1</script>", "last line\u2028\r\nid: 7"], 1
         ):
-            told = {"n": number, "at": 1.0, "level": EVIL, "line": line}
-            self.wfile.write(f"data: {json.dumps(told)}\n\n".encode())
+            entry = {"n": number, "at": 1.0, "level": EVIL, "line": line}
+            self.wfile.write(f"data: {json.dumps(entry)}\n\n".encode())
         self.wfile.write(b"data: no json\n\n")
 
     def log_message(self, format, *args):  # noqa: A002 (its name is http.server's)
@@ -35,15 +35,16 @@ class _EvilLog(BaseHTTPRequestHandler):
 
 @contextmanager
 def _evil_pod(cluster):
-    """A znode that anybody could make, and a log that anybody could serve."""
+    """Register a fake pod whose znode and log contain markup. Any ZooKeeper client could do this."""
     server = HTTPServer(("127.0.0.1", 0), _EvilLog)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    # The longest that servers grant: while the browser is waited for, its green threads stand still.
+    # Use the longest session that the servers grant, because the client's green threads do not run
+    # while the test waits for the browser.
     client = zk.connect(cluster.hosts, session_timeout_s=40, deadline_s=30)
-    told = {"role": EVIL, "url": f"http://127.0.0.1:{server.server_port}", "doing": [EVIL], "slot": EVIL}
-    told["trouble"] = [EVIL] * 5
+    node = {"role": EVIL, "url": f"http://127.0.0.1:{server.server_port}", "doing": [EVIL], "slot": EVIL}
+    node["trouble"] = [EVIL] * 5
     try:
-        client.create(f"{paths.NODES}/{EVIL}", json.dumps(told).encode(), ephemeral=True)
+        client.create(f"{paths.NODES}/{EVIL}", json.dumps(node).encode(), ephemeral=True)
         yield
     finally:
         zk.disconnect(client)
@@ -51,7 +52,7 @@ def _evil_pod(cluster):
         server.server_close()
 
 
-def test_a_name_and_a_log_line_that_try_to_inject_are_text(tab, cluster):
+def test_markup_in_names_and_log_lines_is_shown_as_text(tab, cluster):
     with _evil_pod(cluster):
         tab.press("#show-logs")
         tab.says("#cards", EVIL)
@@ -66,7 +67,7 @@ def test_a_name_and_a_log_line_that_try_to_inject_are_text(tab, cluster):
     assert tab.page.locator("img[src=x], main script").count() == 0
 
 
-def test_nothing_is_asked_of_another_host(tab):
+def test_page_makes_no_request_to_another_host(tab):
     tab.press("#show-logs")
     tab.send(photo())
     tab.page.wait_for_selector("#pictures figure:nth-of-type(2)")
@@ -76,7 +77,7 @@ def test_nothing_is_asked_of_another_host(tab):
     assert {url for url in tab.requests if not url.startswith(f"{tab.url}/")} == set()
 
 
-def test_the_policy_lets_no_inline_script_run_but_the_pages_own(tab):
+def test_content_security_policy_blocks_foreign_inline_scripts(tab):
     script = 'Object.assign(document.createElement("script"), { textContent: "window.hacked = 2" })'
     tab.page.evaluate(f"document.body.append({script})")
 
@@ -86,7 +87,7 @@ def test_the_policy_lets_no_inline_script_run_but_the_pages_own(tab):
     assert re.fullmatch(r"script-src 'self' 'sha256-[\w+/]+='", policy.rpartition("; ")[2])
 
 
-def test_a_page_that_finds_every_stream_taken_says_so_and_comes_in_later(cluster, tab_of):
+def test_page_reports_the_stream_limit_and_connects_later(cluster, tab_of):
     tab = tab_of(blank=True)
     url = f"{cluster.master_url()}/events"
     with ExitStack() as listening:

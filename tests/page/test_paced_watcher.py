@@ -1,4 +1,8 @@
-"""When the page's parts look, and at what. No server: a watch is called as kazoo calls it."""
+"""These tests check when the page's watchers read from ZooKeeper, and which paths they read.
+
+No server runs: the tests call the watch callback as kazoo would. An empty set of paths means "read
+everything". The last tests cover the ACK trail and log lines.
+"""
 
 import logging
 import time
@@ -20,7 +24,7 @@ from tests.conftest import eventually
 
 
 class _Client:
-    """As much of kazoo's as a watcher needs."""
+    """The part of kazoo's client that a watcher needs."""
 
     connected = True
 
@@ -30,7 +34,10 @@ class _Client:
 
 
 class Looking(PacedWatcher):
-    """Knows what it has looked at. ``trouble`` ends a look, by its number."""
+    """A watcher that records the paths of each read.
+
+    ``trouble`` maps the number of a read, counted from 1, to the exception that the read raises.
+    """
 
     def __init__(self, trouble):
         super().__init__(_Client(), "a test's watcher", print, 0.0)
@@ -43,7 +50,7 @@ class Looking(PacedWatcher):
             raise self._trouble[len(self.looks)]
 
     def after(self, *changed):
-        """The looks, once these have changed at the same moment, and something was looked at since."""
+        """Report these paths as changed at once, wait for the next read, and return all reads so far."""
         before = len(self.looks)
         for path in changed:
             self.changed(SimpleNamespace(path=path))
@@ -53,35 +60,36 @@ class Looking(PacedWatcher):
 
 @pytest.fixture
 def looking():
+    """A function that starts a ``Looking`` watcher and waits for its first read."""
     with ExitStack() as closing:
 
         def started(trouble=None):
-            made = Looking(trouble or {})
-            made.start()
-            closing.callback(made.stop)
-            eventually(lambda: made.looks)
-            return made
+            watcher = Looking(trouble or {})
+            watcher.start()
+            closing.callback(watcher.stop)
+            eventually(lambda: watcher.looks)
+            return watcher
 
         yield started
 
 
-def test_what_has_changed_is_looked_at_and_at_first_all_of_it(looking):
+def test_watcher_reads_everything_first_and_then_only_changed_paths(looking):
     assert looking().after("/a", "/b") == [set(), {"/a", "/b"}]
 
 
-def test_when_a_lost_connection_has_taken_the_watches_all_of_it_is_looked_at(looking):
+def test_watcher_reads_everything_after_a_lost_connection(looking):
     assert looking().after("/a", None) == [set(), set()]
 
 
-def test_after_a_look_that_nobody_answered_all_of_it_is_looked_at(looking):
-    one = looking({2: zk.NO_REPLY[0]()})
+def test_watcher_reads_everything_after_an_unanswered_read(looking):
+    watcher = looking({2: zk.NO_REPLY[0]()})
 
-    one.after("/a")
+    watcher.after("/a")
 
-    assert one.after("/b")[:3] == [set(), {"/a"}, set()]
+    assert watcher.after("/b")[:3] == [set(), {"/a"}, set()]
 
 
-def test_looks_at_the_locks_leave_the_job_most_of_the_time(monkeypatch):
+def test_task_grid_pauses_much_longer_than_it_reads_locks(monkeypatch):
     looks = []
 
     def look(*_):
@@ -93,16 +101,16 @@ def test_looks_at_the_locks_leave_the_job_most_of_the_time(monkeypatch):
     monkeypatch.setattr(zk, "get_all", look)
     monkeypatch.setattr(task_grid, "_QUIET_S", 0.001)
     grid = task_grid.TaskGrid(SimpleNamespace(there=bool, tell=print), None)
-    told = SimpleNamespace(id="a-job", finished={"map": []}, total=500, result=None)
+    progress = SimpleNamespace(id="a-job", finished={"map": []}, total=500, result=None)
 
-    eventually(lambda: grid.take(told) or len(looks) > 1)
-    grid._jobs["a-job"].running = False  # no look follows the test
+    eventually(lambda: grid.take(progress) or len(looks) > 1)
+    grid._jobs["a-job"].running = False  # stop the polling before the test ends
 
     (began, ended), (again, _), *_ = looks
     assert again - ended > 5 * (ended - began)
 
 
-def test_an_upload_that_was_stored_before_is_told_as_known(tmp_path):
+def test_trail_shows_a_repeated_upload_as_known(tmp_path):
     trail = Trail(Stream(), lambda: NO_EPOCH, None, Chronicle(tmp_path / "page.json", print))
 
     trail.take("primary has it on disk", "a-job")
@@ -111,11 +119,11 @@ def test_an_upload_that_was_stored_before_is_told_as_known(tmp_path):
     assert list(trail.view()["ms"]) == ["copied", "known"]
 
 
-def test_a_level_that_is_no_word_does_not_reach_the_page():
+def test_log_level_that_is_not_a_string_becomes_info():
     assert feeds._line(b'{"n": 1, "at": 1, "level": ["anything", "at any length"]}')["level"] == "INFO"
 
 
-def test_a_line_whose_words_do_not_fit_is_no_error_of_whoever_wrote_it(capsys):
+def test_log_format_error_does_not_raise_in_the_caller(capsys):
     tail = Tail()
     arguments = ("one too many",)
 

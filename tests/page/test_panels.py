@@ -1,4 +1,4 @@
-"""Each panel, before five workers in order."""
+"""These tests check each panel of the page against five healthy workers."""
 
 import os
 import re
@@ -10,7 +10,7 @@ from tests.page.conftest import photo
 pytestmark = pytest.mark.whole
 
 
-def test_a_tiff_that_no_browser_shows_is_shown_before_and_after(tab):
+def test_tiff_upload_gets_before_and_after_previews(tab):
     tab.send(photo())
 
     tab.follows("Done in")
@@ -20,14 +20,14 @@ def test_a_tiff_that_no_browser_shows_is_shown_before_and_after(tab):
     assert widths == [500, 500]
 
 
-def test_pictures_that_were_lost_on_the_way_are_asked_for_again(tab):
+def test_previews_that_failed_to_load_are_requested_again(tab):
     tab.page.route("**/preview/**", lambda route: route.abort())
     with tab.page.expect_event("requestfailed", lambda request: "after" in request.url):
         tab.send(photo())
     tab.page.unroute("**/preview/**")
-    tab.press("#show-logs")  # which connects anew
+    tab.press("#show-logs")  # this reconnects the event stream
     tab.page.wait_for_selector("#pictures figure:nth-of-type(2)")
-    tab.page.route("**/*_before.png", lambda route: route.abort())  # as a new master, which never had it
+    tab.page.route("**/*_before.png", lambda route: route.abort())  # a new master lacks this file
     with tab.page.expect_response("**/*_after.png"):
         tab.press("#show-logs")
     tab.page.wait_for_timeout(300)
@@ -43,7 +43,7 @@ def test_every_task_says_which_pod_has_done_it(tab, cluster):
     assert all(re.fullmatch(r"task \d+: done by worker-[1-5]", title) for title in titles), titles
 
 
-def test_a_thousand_tasks_are_some_hundred_cells(tab, cluster):
+def test_large_job_is_drawn_with_at_most_400_cells_per_phase(tab, cluster):
     cluster.configure(1)
     tab.send(photo(500, 30))
     tab.follows("Done in")
@@ -51,8 +51,8 @@ def test_a_thousand_tasks_are_some_hundred_cells(tab, cluster):
     assert "500 tasks done" in str(tab.page.get_attribute(".phase:first-child .cells", "aria-label"))
 
 
-def test_who_waits_sees_the_line_get_shorter(tab):
-    """Another's event says whose turn it is; one's own job sends none while it waits."""
+def test_waiting_job_shows_its_place_in_the_queue_advance(tab):
+    """A waiting job sends no events, so the page derives its place from the events of other jobs."""
     tab.page.evaluate("""async () => {
         const { Job } = await import("/static/job.js");
         const panel = new Job({ isLive: () => true, work() {} });
@@ -72,7 +72,7 @@ def test_who_waits_sees_the_line_get_shorter(tab):
 
     tab.page.wait_for_selector("#job-state:text-is('Stored on two disks')")
 
-    tab.page.evaluate("forgets()")  # a master lists the last jobs alone
+    tab.page.evaluate("forgets()")  # a master lists only the most recent jobs
 
     tab.says("#job-name", "b.tif")
 
@@ -94,11 +94,11 @@ def test_a_job_that_waits_says_why_and_hides_no_newer_one(tab):
     tab.says("#job-name", "b.tif")
 
 
-def test_words_are_counted_and_their_beginning_is_shown(tab):
+def test_word_count_shows_the_beginning_of_its_result(tab):
     tab.send(b"to be or not to be\n" * 100, "play.txt", "wordcount")
 
     tab.says("#pictures pre", '"be": 200')
-    with tab.page.context.expect_page():  # a lesson stays where it is
+    with tab.page.context.expect_page():  # a new tab, so a running lesson is not left
         tab.page.click("#jobs a")
 
 
@@ -113,7 +113,7 @@ def test_a_file_that_was_edited_since_it_was_chosen_is_sent(tab, tmp_path):
     tab.says("#pictures pre", '"new": 1')
 
 
-def test_a_job_that_fails_or_is_refused_says_why(tab):
+def test_refused_upload_shows_the_reason(tab):
     tab.send(b"no picture at all", "fake.png")
 
     tab.says("#said", "Not stored: fake.png", "equalize takes one TIFF, PNG, JPEG or HEIC")
@@ -128,7 +128,7 @@ def test_a_job_that_fails_or_is_refused_says_why(tab):
         ("words.txt", "letters", "letters"),
     ],
 )
-def test_a_file_that_is_chosen_chooses_its_job_but_no_other_than_ones_own(tab, name, chosen, suits):
+def test_choosing_a_file_selects_a_suitable_job_but_keeps_a_custom_job(tab, name, chosen, suits):
     tab.page.evaluate("kind => kinds.add(new Option(kind))", chosen)
     tab.page.select_option("#kinds", chosen)
 
@@ -147,7 +147,7 @@ def test_a_file_can_be_dropped_on_the_page(tab):
     tab.says("#jobs", "dropped.txt")
 
 
-def test_somebody_elses_upload_is_shown_as_it_comes_but_not_in_ones_own_place(tab, cluster):
+def test_another_clients_upload_is_shown_but_does_not_replace_ones_own(tab, cluster):
     cluster.stored(photo(), "by-curl.tif")
     tab.says("#job-name", "by-curl.tif")
     tab.says("#jobs tr:first-child", "by-curl.tif", "done")
@@ -158,7 +158,7 @@ def test_somebody_elses_upload_is_shown_as_it_comes_but_not_in_ones_own_place(ta
     tab.follows("Done in")
 
 
-def test_without_the_switch_nothing_can_be_harmed_from_here(tab, cluster):
+def test_fault_injection_is_unavailable_outside_classroom_mode(tab, cluster):
     assert not tab.page.locator(".faults, #faults:visible").count()
     for path in ("/faults", "/faults/own", "/min-nodes"):
         order = {"pod": cluster.who("worker").pod, "fault": "cut", "page": "0123abcd"}
@@ -166,7 +166,7 @@ def test_without_the_switch_nothing_can_be_harmed_from_here(tab, cluster):
 
 
 def test_a_published_configuration_is_seen_to_converge(tab):
-    tab.says("#config-now", "has 1024")  # whoever is seen old and then new has a lag
+    tab.says("#config-now", "has 1024")  # a lag is shown only if the old value was seen first
 
     tab.page.fill("#chunk", "333")
     tab.press("#publish button")
@@ -189,7 +189,7 @@ def test_the_ack_trail_has_its_steps_and_times(tab, cluster):
     assert times == sorted(times), lanes
 
 
-def test_a_quorum_write_and_a_read_light_up_who_took_part(tab):
+def test_quorum_write_and_read_highlight_the_replicas_that_took_part(tab):
     tab.page.fill("#value", "a new value")
     tab.press("#quorum button[value=write]")
 
@@ -199,11 +199,11 @@ def test_a_quorum_write_and_a_read_light_up_who_took_part(tab):
 
     tab.press("#quorum button[value=read]")
 
-    said = tab.says("#quorum-said", "read version", "a new value", "answered")
-    assert re.search(r"; \d, \d, \d answered", said), said
+    message = tab.says("#quorum-said", "read version", "a new value", "answered")
+    assert re.search(r"; \d, \d, \d answered", message), message
     assert tab.page.locator(".replica.answered").count() == 3
     written = tab.page.locator("#replicas li", has_text="a new value").filter(has_text="worker-")
-    written.nth(2).wait_for()  # W of them; one that was too busy may be behind
+    written.nth(2).wait_for()  # W replicas have it; a busy replica may be behind
 
     tab.page.fill("#value", "and at once")
     tab.page.eval_on_selector_all("#quorum button", "both => both.forEach((button) => button.click())")
@@ -211,8 +211,8 @@ def test_a_quorum_write_and_a_read_light_up_who_took_part(tab):
     tab.says("#quorum-said", "read version", "and at once")
 
 
-def test_the_replicas_of_a_jobs_matrix_are_shown_until_another_object_comes(tab, cluster):
-    cluster.configure(6)  # a matrix that lives for less than a look takes is not seen
+def test_replicas_of_a_jobs_matrix_stay_visible_after_the_job(tab, cluster):
+    cluster.configure(6)  # slow the job down: the page misses a matrix that exists only briefly
 
     tab.send(photo(1500, 1500))
 
@@ -220,7 +220,7 @@ def test_the_replicas_of_a_jobs_matrix_are_shown_until_another_object_comes(tab,
     tab.says("#replicas li:nth-child(3)", "bytes")
 
 
-def test_the_logs_of_all_pods_are_read_while_somebody_looks(tab):
+def test_logs_of_all_pods_are_shown_and_can_be_paused(tab):
     tab.press("#show-logs")
     tab.page.wait_for_function("() => document.querySelectorAll('.pane').length === 5")
 
@@ -236,17 +236,19 @@ def test_the_logs_of_all_pods_are_read_while_somebody_looks(tab):
     tab.page.wait_for_function(f"() => document.querySelectorAll('#panes p').length > {before}")
 
 
-def test_a_page_that_finds_another_cluster_at_its_address_forgets_the_old_one(tab, cluster):
+def test_page_reloads_when_another_cluster_answers_at_its_address(tab, cluster):
     with cluster.http.stream("GET", f"{cluster.master_url()}/events?page") as events:
-        told = next(line for line in events.iter_lines() if line.startswith("data: "))
-    new = "event: snapshot\n" + re.sub(r'("backup":"[\w-]+","at":)', r"\g<1>1", told) + "\n\n"
-    tab.page.route("**/events*", lambda one: one.fulfill(content_type="text/event-stream", body=new), times=1)
+        data_line = next(line for line in events.iter_lines() if line.startswith("data: "))
+    new = "event: snapshot\n" + re.sub(r'("backup":"[\w-]+","at":)', r"\g<1>1", data_line) + "\n\n"
+    tab.page.route(
+        "**/events*", lambda route: route.fulfill(content_type="text/event-stream", body=new), times=1
+    )
 
     with tab.page.expect_navigation():
-        tab.press("#show-logs")  # which connects anew
+        tab.press("#show-logs")  # this reconnects the event stream
 
 
-def test_a_line_that_is_shown_does_not_wait_when_it_comes_again(tab):
+def test_repeated_log_line_is_not_counted_as_waiting(tab):
     tab.page.evaluate("""async () => {
         const logs = new (await import("/static/logs.js")).Logs(() => {});
         for (const n of [1, 1, 2]) {
@@ -257,7 +259,7 @@ def test_a_line_that_is_shown_does_not_wait_when_it_comes_again(tab):
     assert tab.page.text_content("#held") == "paused; 1 line waiting"
 
 
-def test_a_connection_that_breaks_goes_on_where_it_stopped(tab, cluster):
+def test_event_stream_resumes_from_the_last_event_id(tab, cluster):
     url = f"{cluster.master_url()}/events?page"
     with cluster.http.stream("GET", url) as events:
         first = next(line for line in events.iter_lines() if line.startswith("id: "))[4:]
@@ -272,5 +274,5 @@ def test_a_connection_that_breaks_goes_on_where_it_stopped(tab, cluster):
 
     assert kinds[0] == "resumed"
     assert "snapshot" not in kinds
-    with cluster.http.stream("GET", f"{url}&after=abc.17") as events:  # another master's
+    with cluster.http.stream("GET", f"{url}&after=abc.17") as events:  # an id from another master
         assert next(line for line in events.iter_lines() if line.startswith("event: ")) == "event: snapshot"

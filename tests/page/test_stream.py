@@ -1,4 +1,4 @@
-"""The stream of events by itself: what resumes, what is bounded, what is sent at all. No server."""
+"""These tests check the event stream without a server: resumption, size limits and filtering."""
 
 import json
 import random
@@ -16,11 +16,12 @@ PAGES = frozenset([PLAIN, PAGE])
 
 
 def listen(stream, after="", wants=PAGES):
+    """Return a new listener on the stream, with a fixed snapshot and fixed log lines."""
     return stream.follow(wants, after, lambda: True, lambda: {"all": 1}, lambda: [{"pod": "a", "lines": []}])
 
 
 def events(message):
-    """(kind, data) of each event in a message."""
+    """Return the kind and the data of each event in a message."""
     found = []
     for block in message.strip().split("\n\n"):
         fields = dict(line.partition(": ")[::2] for line in block.split("\n"))
@@ -30,44 +31,45 @@ def events(message):
 
 
 def last_id(message):
+    """Return the id of the last event in a message."""
     return next(line[4:] for line in reversed(message.split("\n")) if line.startswith("id: "))
 
 
 def opened():
-    """A stream, a listener that has had its snapshot, and the id of that."""
+    """Return a stream, a listener that has received its snapshot, and the snapshot's event id."""
     stream = Stream()
-    mine = listen(stream)
-    next(mine)
-    return stream, mine, last_id(next(mine))
+    listener = listen(stream)
+    next(listener)
+    return stream, listener, last_id(next(listener))
 
 
 def again(stream, known, wants=PAGES):
-    """What a listener is sent at first that comes back."""
-    mine = listen(stream, known, wants)
-    next(mine)
-    return events(next(mine))
+    """Reconnect with the event id ``known``, and return the first events that the listener receives."""
+    listener = listen(stream, known, wants)
+    next(listener)
+    return events(next(listener))
 
 
-def test_a_proxy_hands_on_each_event_at_once():
+def test_stream_disables_proxy_buffering():
     with Flask("page").test_request_context():
         assert Seats(1).stream(iter([""])).headers["X-Accel-Buffering"] == "no"
 
 
-def test_who_comes_first_gets_a_snapshot_and_then_what_happens():
+def test_new_listener_gets_a_snapshot_and_then_events():
     stream = Stream()
-    mine = listen(stream)
+    listener = listen(stream)
 
-    assert next(mine).startswith(":")
-    assert events(next(mine)) == [("snapshot", {"all": 1})]
+    assert next(listener).startswith(":")
+    assert events(next(listener)) == [("snapshot", {"all": 1})]
     stream.tell("pods", None, lambda: {"x": 1}, urgent=True)
-    assert events(next(mine)) == [("pods", {"x": 1})]
+    assert events(next(listener)) == [("pods", {"x": 1})]
 
 
-def test_who_comes_back_gets_what_was_missed_and_nothing_twice():
-    stream, mine, _ = opened()
+def test_returning_listener_gets_each_missed_event_once():
+    stream, listener, _ = opened()
     stream.tell("pods", None, lambda: 1, urgent=True)
-    known = last_id(next(mine))
-    mine.close()
+    known = last_id(next(listener))
+    listener.close()
     stream.tell("pods", None, lambda: 2, urgent=True)
     stream.tell("object", None, lambda: 3, urgent=True)
 
@@ -75,19 +77,19 @@ def test_who_comes_back_gets_what_was_missed_and_nothing_twice():
 
 
 @pytest.mark.parametrize("after", ["other.1", "", "x", "{name}.999", "{name}.-1"])
-def test_an_id_that_nobody_knows_is_answered_with_a_snapshot(after):
+def test_unknown_event_id_is_answered_with_a_snapshot(after):
     stream, _, known = opened()
     assert again(stream, after.format(name=known.partition(".")[0]))[0][0] == "snapshot"
 
 
-def test_who_has_missed_too_much_gets_a_snapshot():
-    stream, _mine, known = opened()
+def test_listener_that_missed_too_much_gets_a_snapshot():
+    stream, _listener, known = opened()
     for number in range(module._MOST_KEPT + 1):
         stream.tell("pods", number, dict, urgent=True)
     assert again(stream, known)[0][0] == "snapshot"
 
 
-def test_a_listener_that_does_not_listen_holds_up_nobody_and_loses_nothing_for_good():
+def test_slow_listener_has_a_bounded_queue_and_gets_a_snapshot():
     stream, slow, _ = opened()
     for number in range(3 * module._MOST_WAITING):
         stream.tell("pods", number, dict, urgent=True)
@@ -96,24 +98,24 @@ def test_a_listener_that_does_not_listen_holds_up_nobody_and_loses_nothing_for_g
     assert events(next(slow)) == [("snapshot", {"all": 1})]
 
 
-def test_of_what_happens_in_a_moment_the_latest_counts(monkeypatch):
+def test_burst_of_events_is_coalesced_into_the_latest(monkeypatch):
     monkeypatch.setattr(module, "_MOMENT_S", 2.0)  # on a busy machine 100 calls take more than the 60 ms
-    stream, mine, _ = opened()
+    stream, listener, _ = opened()
     stream.tell("job", "a", lambda: 0, urgent=True)
     for number in range(100):
         stream.tell("job", "a", lambda number=number: number)
 
-    assert events(next(mine)) == [("job", 0)]
-    assert events(next(mine)) == [("job", 99)]
+    assert events(next(listener)) == [("job", 0)]
+    assert events(next(listener)) == [("job", 99)]
 
 
-def test_what_nobody_hears_is_not_even_made():
+def test_event_is_not_built_when_there_is_no_listener():
     stream = Stream()
 
     stream.tell("job", "a", lambda: pytest.fail("made"), urgent=True)
 
 
-def test_a_plain_listener_hears_of_jobs_and_not_of_what_a_page_shows():
+def test_plain_listener_gets_job_events_but_no_page_events():
     stream = Stream()
     plain = listen(stream, wants=frozenset([PLAIN]))
     assert next(plain) == ": welcome\n\n"
@@ -124,25 +126,25 @@ def test_a_plain_listener_hears_of_jobs_and_not_of_what_a_page_shows():
     assert events(next(plain)) == [("job", 2)]
 
 
-def test_log_lines_go_to_those_who_look_at_logs():
+def test_log_lines_go_only_to_listeners_that_want_logs():
     stream = Stream()
-    mine, other = listen(stream, wants=PAGES | {LOGS}), listen(stream)
-    next(mine), next(mine), next(other), next(other)
-    assert events(next(mine)) == [("log", {"pod": "a", "lines": []})]
+    listener, other = listen(stream, wants=PAGES | {LOGS}), listen(stream)
+    next(listener), next(listener), next(other), next(other)
+    assert events(next(listener)) == [("log", {"pod": "a", "lines": []})]
 
     stream.tell("log", "a", lambda: "line", urgent=True)
     stream.tell("pods", None, lambda: 1, urgent=True)
 
-    assert events(next(mine)) == [("log", "line")]
+    assert events(next(listener)) == [("log", "line")]
     assert events(next(other)) == [("pods", 1)]
 
 
-def test_what_is_told_cannot_forge_a_field():
-    stream, mine, _ = opened()
+def test_event_data_cannot_forge_a_field():
+    stream, listener, _ = opened()
 
     stream.tell("pods", None, lambda: "x\n\nevent: snapshot\ndata: {}\r\u2028", urgent=True)
 
-    assert events(next(mine)) == [("pods", "x\n\nevent: snapshot\ndata: {}\r\u2028")]
+    assert events(next(listener)) == [("pods", "x\n\nevent: snapshot\ndata: {}\r\u2028")]
 
 
 @pytest.mark.parametrize("seed", range(30))
@@ -160,5 +162,5 @@ def test_the_web_ui_needs_no_build_step_and_no_other_host():
     files = list((Path(__file__).resolve().parents[2] / "app" / "web" / "static").iterdir())
 
     assert {file.suffix for file in files} == {".html", ".css", ".js", ".svg"}
-    # The name of SVG itself is one.
+    # The SVG namespace is a URL, so the icon may contain one.
     assert {file.name for file in files if "://" in file.read_text(encoding="utf-8")} <= {"icon.svg"}

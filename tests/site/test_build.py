@@ -1,4 +1,4 @@
-"""``make site`` publishes no answer, no dead link and no half-built site."""
+"""These tests check that ``make site`` publishes no answer, no dead link and no half-built site."""
 
 import html
 import json
@@ -34,6 +34,7 @@ def dead_links(site):
 
 @pytest.fixture
 def old_site(tmp_path, monkeypatch):
+    """The output folder of the build, which holds one file of an earlier site."""
     folder = tmp_path / "site"
     folder.mkdir()
     (folder / "old.html").touch()

@@ -1,4 +1,4 @@
-"""The homework page loses no draft, in Chromium."""
+"""These tests check in Chromium that the homework page loses no draft."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The tab's greenlet does what the real one does: the same programs, chosen by seeds, on both."""
+"""These tests run the same seeded programs on the tab's greenlet and on the real one, and compare them."""
 
 import random
 import threading
@@ -14,7 +14,7 @@ GREENLETS, STEPS = 4, 60
 
 
 class Stacks:
-    """What ready.js does with the browser's stacks, with threads: one acts, the others wait."""
+    """A thread-based stand-in for the stack switching of ready.js. One thread runs while the others wait."""
 
     def __init__(self):
         self.gates, self.acting = {}, 0
@@ -30,19 +30,23 @@ class Stacks:
             self.gate(self.acting).release()
 
     def change(self, code):
-        mine = self.acting
+        current = self.acting
         self.open(code)
-        assert self.gate(mine).acquire(timeout=20), "nobody goes on"
+        assert self.gate(current).acquire(timeout=20), "nobody goes on"
 
 
 @pytest.fixture
 def on_threads(monkeypatch):
+    """Make the tab's greenlet switch between threads instead of the browser's stacks."""
     stacks = Stacks()
     monkeypatch.setattr(ours, "select", SimpleNamespace(poll=lambda: SimpleNamespace(poll=stacks.change)))
 
 
 class Play:
-    """Each switches, throws, returns and raises as the seed says; ``seen`` is what everybody saw."""
+    """A random program in which greenlets switch, throw, return and raise as the seed determines.
+
+    ``seen`` records what each greenlet observed.
+    """
 
     def __init__(self, package, seed):
         self.package, self.choose = package, random.Random(seed)
@@ -60,8 +64,10 @@ class Play:
     def act(self, me):
         try:
             for step in self.steps:
-                got = self.switch(me, step, self.choose.choice(self.cast), self.choose.random())
-                self.seen.append((me, step, repr(got), [(bool(one), one.dead) for one in self.cast]))
+                received = self.switch(me, step, self.choose.choice(self.cast), self.choose.random())
+                self.seen.append(
+                    (me, step, repr(received), [(bool(member), member.dead) for member in self.cast])
+                )
         except (KeyError, ValueError, self.package.GreenletExit) as error:
             self.seen.append((me, repr(error)))
             if me and self.choose.random() < 0.5:
@@ -77,5 +83,5 @@ class Play:
 
 
 @pytest.mark.parametrize("seed", range(60))
-def test_a_program_sees_the_same_on_both(seed, on_threads):
+def test_tab_greenlet_behaves_like_the_real_greenlet(seed, on_threads):
     assert Play(ours, seed).seen == Play(real, seed).seen

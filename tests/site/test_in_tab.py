@@ -1,4 +1,4 @@
-"""Which commands of the docs have a button: where it leads, the tab does the same."""
+"""These tests check which commands in the docs get a button, and which page of the site it opens."""
 
 import pytest
 
@@ -24,11 +24,11 @@ from tests.docs.pages import PAGES, commands
         ("docker build -t zk-app:latest .", None),
     ],
 )
-def test_a_command_leads_to_what_the_tab_can_do(command, place):
+def test_command_maps_to_the_page_that_runs_it(command, place):
     assert address(command) == place
 
 
 def test_every_command_of_the_docs_is_understood():
-    """None of them ends the build; and those of the README's first screen have a button."""
+    """No command in the docs makes the build fail, and more than 15 of them get a button."""
     found = [address(command) for page in PAGES for command in commands(page)]
     assert sum(place is not None for place in found) > 15

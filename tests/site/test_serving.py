@@ -1,4 +1,4 @@
-"""However the site is served or linked, a page either works or names the real cause, in Chromium."""
+"""These tests check in Chromium that a page works or names the real cause, however it is served or linked."""
 
 import pytest
 

@@ -1,4 +1,7 @@
-"""The built site in Chromium, from a plain static server below a folder; nothing else can be reached."""
+"""These tests check the built site in Chromium.
+
+A plain static server serves the site below a folder. The browser can reach nothing else.
+"""
 
 import json
 
@@ -14,40 +17,44 @@ from tests.page.conftest import Tab
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(900)]
 
-# What a tab may take on a machine with much else to do, in milliseconds.
+# The timeout for a tab on a heavily loaded machine, in milliseconds.
 PATIENCE = 400_000
 VERDICT = "#verdict:not(:empty)"
 
 
 @pytest.fixture
 def tab(browser, site):
-    """A page that may ask this site alone; what it asks of others is a failure, and so is an error."""
-    strange = []
+    """A page that can reach only this site. Any other request or a JavaScript error fails the test."""
+    problems = []
     context = browser.new_context(viewport={"width": 390, "height": 844})
     context.route(lambda url: not url.startswith(site), lambda route: route.abort())
     tab = context.new_page()
     tab.set_default_timeout(PATIENCE)
-    tab.on("request", lambda one: one.url.startswith((site, "blob:", "data:")) or strange.append(one.url))
-    tab.on("pageerror", lambda error: strange.append(str(error)))
+    tab.on(
+        "request",
+        lambda request: request.url.startswith((site, "blob:", "data:")) or problems.append(request.url),
+    )
+    tab.on("pageerror", lambda error: problems.append(str(error)))
     yield tab
     context.close()
-    assert strange == []
+    assert problems == []
 
 
 def text(tab):
+    """Wait for the verdict, and return the output of the run."""
     tab.locator(VERDICT).wait_for()
     return tab.locator("#text").text_content()
 
 
 @pytest.mark.parametrize("demo", [*DEMOS, "commit"])
-def test_a_demo_says_in_a_tab_what_it_says_in_a_terminal(demo, tab, site):
+def test_demo_prints_the_same_in_a_tab_as_in_a_terminal(demo, tab, site):
     tab.goto(f"{site}/index.html?demo={demo}&seed=7")
     terminal = python("-m", "lab", "demo", demo, "--simulated", "--seed", "7").stdout
     assert text(tab) == terminal
     assert tab.locator("#verdict").text_content() == terminal.splitlines()[-1]
     assert f"\n{tab.locator('#notes').text_content()}\nVERDICT " in terminal
     assert tab.frame_locator("#timeline").locator("h1").text_content()
-    assert tab.evaluate("document.documentElement.scrollWidth") <= 390  # a phone's
+    assert tab.evaluate("document.documentElement.scrollWidth") <= 390  # the width of a phone
 
 
 @pytest.mark.parametrize("page", ["index", "break", "homework", "judge", "laboratory"])
@@ -58,7 +65,7 @@ def test_a_page_has_no_serious_fault_for_a_screen_reader(page, tab, site, axe):
     assert not serious_faults(tab, axe, "dark")
 
 
-def test_act_by_act_with_the_keyboard_alone(tab, site):
+def test_demo_can_be_stepped_through_by_keyboard(tab, site):
     tab.goto(f"{site}/index.html?demo=hard&seed=7&protocol=notes&operations=4&step=on")
     while not tab.locator(VERDICT).count():
         tab.locator(f"#enter:visible, {VERDICT}").first.wait_for()
@@ -67,7 +74,7 @@ def test_act_by_act_with_the_keyboard_alone(tab, site):
     assert "NOTES" not in text(tab)
 
 
-def test_an_edited_protocol_is_convicted_and_the_file_as_it_is_is_not(tab, site):
+def test_edited_protocol_is_violated_and_the_original_holds(tab, site):
     tab.goto(f"{site}/break.html?exercise=no_write_back")
     tab.locator("#options button:text('Run')").click()
     assert "VERDICT violated: linearizable: " in text(tab)
@@ -78,7 +85,7 @@ def test_an_edited_protocol_is_convicted_and_the_file_as_it_is_is_not(tab, site)
     assert "VERDICT held: " in text(tab)
 
 
-def test_an_assignment_from_nothing_to_full_marks(tab, site, tmp_path):
+def test_assignment_can_be_graded_solved_and_saved(tab, site, tmp_path):
     tab.goto(f"{site}/homework.html?assignment=eventual")
     grade = tab.locator("#options button:text('Grade')")
     grade.click()
@@ -96,7 +103,7 @@ def test_an_assignment_from_nothing_to_full_marks(tab, site, tmp_path):
     assert "def newer" in tab.locator(".cm-content").text_content()
 
 
-def test_a_browser_that_switches_no_stacks_says_which_do_judges_and_grades_the_first_half(tab, site):
+def test_browser_without_stack_switching_says_so_judges_and_grades_half(tab, site):
     without = "delete WebAssembly.Suspending;\n"
     tab.add_init_script(without)
     worker = without + (SITE / "tab" / "worker.js").read_text(encoding="utf-8")
@@ -139,7 +146,7 @@ def newer(held, offered):
 """
 
 
-def test_what_a_student_writes_reaches_neither_the_page_nor_the_network_and_can_be_stopped(tab, site):
+def test_student_code_is_isolated_and_can_be_stopped(tab, site):
     names = json.dumps(
         ["fetch", "XMLHttpRequest", "WebSocket", "importScripts", "postMessage", "document", "Worker"]
     )
@@ -157,7 +164,7 @@ def test_what_a_student_writes_reaches_neither_the_page_nor_the_network_and_can_
 
 
 class Framed(Tab):
-    """The page of ``make lab``, within the laboratory's."""
+    """The page of ``make lab`` inside the frame of the laboratory page."""
 
     def __init__(self, tab):
         self.page = tab.locator("#page[src]").element_handle().content_frame()
@@ -170,7 +177,7 @@ class Framed(Tab):
 
 @pytest.fixture
 def lab(tab, site):
-    """Four times as fast as a person's."""
+    """The laboratory, running at four times the normal speed."""
     tab.set_viewport_size({"width": 1366, "height": 900})
     tab.goto(f"{site}/laboratory.html")
     lab = Framed(tab)
@@ -188,7 +195,7 @@ def test_the_laboratory_shows_all_nine_steps(lab):
             lab.press("#lesson-next")
 
 
-def test_time_stands_still_and_goes_back_to_the_same_run(lab, tab):
+def test_laboratory_can_pause_and_rewind_to_the_same_run(lab, tab):
     lab.press("#sample-picture")
     lab.page.select_option("#load", "4")
     lab.says("#job-state", "Done")
@@ -199,10 +206,10 @@ def test_time_stands_still_and_goes_back_to_the_same_run(lab, tab):
     assert '"done"' in happened[0]
     assert '"client-4"' in happened[1]
     tab.locator("#paces button", has_text="stands still").click()
-    tab.wait_for_timeout(500)  # what was under way
-    stood = lab.page.evaluate(now)
+    tab.wait_for_timeout(500)  # let the steps in progress finish
+    paused_at = lab.page.evaluate(now)
     tab.wait_for_timeout(500)
-    assert lab.page.evaluate(now) == stood
+    assert lab.page.evaluate(now) == paused_at
 
     tab.locator("[name=to]").fill(tab.locator("#now").text_content().removesuffix(" s"))
     tab.locator("[name=to]").press("Enter")

@@ -1,4 +1,4 @@
-"""The timeline's frame listens only to the site's own pages, and treats what it is sent as data."""
+"""These tests check that the timeline's frame accepts messages only from the site, and only as data."""
 
 import pytest
 

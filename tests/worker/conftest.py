@@ -1,4 +1,4 @@
-"""Five real worker processes on three real servers, whole again after every test."""
+"""These fixtures run five worker processes on three ZooKeeper servers, and restore them for each test."""
 
 import contextlib
 import io
@@ -23,48 +23,49 @@ from tests.unit.jobs.reference import equalized
 
 
 class Cluster(FiveWorkers, Client):
-    """What a test does to the workers, and asks of them as a client would."""
+    """Five workers, with methods that inject faults and that send requests as a client would."""
 
     def __init__(self, workers, hosts):
         FiveWorkers.__init__(self, workers, hosts)
         Client.__init__(self)
 
-    # -- who is who --
+    # -- roles --
 
     def who(self, role):
-        """The worker that has this role now; waits until one does."""
+        """Wait until a worker has this role, and return that worker."""
 
         def look():
-            named = [self.workers.named(pod) for pod, its in self.roles().items() if its == role]
+            named = [self.workers.named(pod) for pod, pod_role in self.roles().items() if pod_role == role]
             return next(filter(None, named), None)
 
         return until(look, self.roles)
 
     def plain(self):
-        """The three that are neither master nor backup."""
+        """Return the three workers that are neither master nor backup."""
         roles = self.settle()
         return [worker for worker in self.workers.all if roles[worker.pod] == "worker"]
 
     def new_master(self, other_than):
-        """Wait until another worker leads."""
+        """Wait until a worker other than the given one is the master, and return it."""
         return until(lambda: (now := self.who("master")) is not other_than and now, self.roles)
 
     def master_url(self):
         return self.who("master").url
 
     def works(self):
-        """Whether a new picture is taken, and comes out right."""
+        """Upload a new picture, and return whether its result is correct."""
         picture = noise(200, 300)
         return is_equalized(self.result(self.stored(as_file(picture))), picture)
 
-    # -- harm --
+    # -- faults --
 
     def kill(self, worker):
+        """Kill the worker with SIGKILL, and wait until its process has ended."""
         worker.send(signal.SIGKILL)
         assert worker.gone(time.monotonic() + PATIENCE_S)
 
     def restart_all(self, between=lambda: None, command=COMMAND):
-        """Told to end, all at once, and started again."""
+        """Stop all workers with SIGTERM, call ``between``, and start them again with ``command``."""
         for worker in self.workers.all:
             worker.send(signal.SIGTERM)
         for worker in self.workers.all:
@@ -77,6 +78,7 @@ class Cluster(FiveWorkers, Client):
 
     @contextlib.contextmanager
     def stopped(self, worker):
+        """Pause the worker with SIGSTOP for the duration of the block."""
         worker.send(signal.SIGSTOP)
         try:
             yield
@@ -84,13 +86,13 @@ class Cluster(FiveWorkers, Client):
             worker.send(signal.SIGCONT)
 
     def warm(self, workers):
-        """See that each of these has its job process: the first job that it hears of starts one."""
+        """Run jobs until each of these workers has a job process. A worker's first job starts one."""
         while not all(worker.children() for worker in workers):
             self.ended(self.stored(as_file(noise(50, 50))))
 
     @contextlib.contextmanager
     def holding(self, workers):
-        """What these claim they hold: their job processes stand still."""
+        """Pause these workers' job processes, so that the workers hold the tasks that they claim."""
         self.warm(workers)
         stopped = [pid for worker in workers for pid in worker.children()]
         for pid in stopped:
@@ -99,22 +101,22 @@ class Cluster(FiveWorkers, Client):
             yield
         finally:
             for pid in stopped:
-                with contextlib.suppress(ProcessLookupError):  # it went with its worker, or with its session
+                with contextlib.suppress(ProcessLookupError):  # it ended with its worker or its session
                     os.kill(pid, signal.SIGCONT)
 
     @contextlib.contextmanager
     def halted(self, data, phase, at_least=1):
-        """A job that stands still in the middle of a phase, for the length of the block; its id."""
+        """Start a job, keep it paused in the middle of a phase during the block, and yield its id."""
         for _ in range(TRIES):
             job_id = self.caught(data, phase, at_least)
             with self.holding(self.workers.all):
-                if (self.job(job_id) or {}).get("phase") == phase:  # else it was over before it stood still
+                if (self.job(job_id) or {}).get("phase") == phase:  # the phase may end before the pause
                     yield job_id
                     return
         raise AssertionError(f"{TRIES} jobs went on from {phase} before they could be halted")
 
     def heal(self):
-        """Every worker alive and ready, one of them master, one of them backup; the first configuration."""
+        """Resume or restart every worker, wait for the roles, and restore the initial configuration."""
         for worker in self.workers.all:
             worker.send(signal.SIGCONT)
         self.workers.revive()
@@ -122,7 +124,7 @@ class Cluster(FiveWorkers, Client):
         self.configure(1024)
 
     def settle(self):
-        """Wait until each has its role and its slot; the roles by pod."""
+        """Wait until each worker has a role and a slot, and return the roles by pod."""
 
         def settled():
             roles, whole = self.roles(), ["backup", "master", "worker", "worker", "worker"]
@@ -139,7 +141,7 @@ class Cluster(FiveWorkers, Client):
         return 0
 
     def configure(self, chunk_size):
-        """Publish, unless just that is published, and wait until every worker has applied it."""
+        """Publish ``chunk_size`` unless it is already published, and wait until all workers apply it."""
         with visit(self.hosts) as client:
             found = zk.get(client, paths.CONFIG, zk.Deadline(10))
             if found is not None and found[0] == encoded({"chunk_size": chunk_size}):
@@ -148,20 +150,23 @@ class Cluster(FiveWorkers, Client):
                 version = publish(client, {"chunk_size": chunk_size}).mzxid
         until(lambda: self.all_have(version, self.workers.all[0]), lambda: "an older configuration")
 
-    # -- what is left --
+    # -- leftovers --
 
     def znodes(self):
-        """Every znode below /jobs, /objects, /board, /ended and /history."""
+        """Return every znode below /jobs, /objects, /board, /ended and /history."""
         return znodes_below(self.hosts, paths.JOBS, paths.OBJECTS, paths.BOARD, paths.ENDED, paths.HISTORY)
 
     def left_of(self, job_id):
-        """What there is of a job, by files and znodes: of one that has ended, its record and its result."""
+        """Return the names of the root znodes and the folders that still hold something of the job.
+
+        For a job that is done, only its record and its result should remain.
+        """
         znodes = {path.split("/")[1] for path in self.znodes() if job_id in path}
         return znodes | {Path(path).parent.name for path in self.files() if job_id in path}
 
     def leaves_only_its_record(self, job_id):
-        """Wait until nothing else is left of a job, in ZooKeeper or on any disk."""
-        # A worker that didn't hear of the job's end looks through its disk once a minute or so.
+        """Wait until only the job's record and result remain in ZooKeeper and on the disks."""
+        # A worker that missed the end of the job cleans up its disk about once a minute.
         until(lambda: self.left_of(job_id) == RECORD, lambda: self.left_of(job_id), within_s=120)
 
 
@@ -170,22 +175,23 @@ RECORD = {"ended", "history", "results"}  # what stays of a job that is done
 
 @contextlib.contextmanager
 def five_workers(ensemble, *, classroom=False):
-    """Started, settled, and ended."""
+    """Start five workers, wait until they have their roles, and stop them after the block."""
     with Cluster.started(ensemble.hosts, classroom=classroom) as cluster:
         cluster.settle()
         yield cluster
         cluster.http.close()
 
 
-@pytest.fixture(scope="package")  # five others, of the same names, are in other packages
+@pytest.fixture(scope="package")  # other packages start workers with the same names
 def cluster_of_five(ensemble):
+    """Five workers that the tests of a package share."""
     with five_workers(ensemble) as cluster:
         yield cluster
 
 
 @pytest.fixture
 def cluster(cluster_of_five):
-    """Five workers in order, whatever the last test did to them."""
+    """Five healthy workers, whatever the previous test did to them."""
     cluster_of_five.heal()
     return cluster_of_five
 
@@ -196,18 +202,19 @@ _numbers = itertools.count(os.getpid())
 
 
 def noise(height, width):
-    """A grey picture that no other test has sent: a slope with noise. uint8, (height, width)."""
+    """Return a unique grey picture, a gradient with noise, as a uint8 array of shape (height, width)."""
     random = np.random.default_rng(next(_numbers))
     slope = np.linspace(40, 180, width)[None, :] + random.normal(0, 12, (height, width))
     return slope.clip(0, 255).astype(np.uint8)
 
 
 def as_file(picture, kind="TIFF"):
+    """Return the picture encoded in the given file format."""
     out = io.BytesIO()
     Image.fromarray(picture).save(out, kind)
     return out.getvalue()
 
 
 def is_equalized(result, picture):
-    """Whether a job's result is to the pixel what one process makes of the picture."""
+    """Return whether a job's result equals the single-process reference, pixel for pixel."""
     return np.array_equal(Image.open(io.BytesIO(result)), equalized(picture))

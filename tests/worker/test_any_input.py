@@ -1,4 +1,8 @@
-"""Whatever arrives at a running worker: an answer, soon, and a refusal has its sentence; never 500."""
+"""These tests send generated requests to a running worker.
+
+Every request must be answered soon, every refusal must carry a one-line message, and no answer may have
+status 500.
+"""
 
 import http.client
 import json
@@ -20,14 +24,14 @@ from tests.worker.conftest import as_file, noise
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(900)]
 
-# Nothing that is asked here takes a second; a request that hangs would do so for a minute at least.
+# Every request here takes less than a second. A request that hangs would take at least a minute.
 SOON_S = 40.0
-# Of the server's own errors: "try again", "in doubt", and a version of HTTP that there isn't.
+# The allowed 5xx statuses: "try again", "in doubt", and an unsupported HTTP version.
 HONEST = {503, 504, 505}
 
 
 def rules():
-    """Every route that there is, so that no list here can be too short."""
+    """Return all routes of the application, so that the tests cannot miss one."""
     local = SimpleNamespace(kubernetes=None, allowed_hosts=frozenset(), trusted_origins=frozenset())
     worker = SimpleNamespace(own=SimpleNamespace(settings=Settings.from_environment({}), local=local))
     return sorted(site(worker, Events(), Tail()).url_map.iter_rules(), key=lambda rule: rule.rule)
@@ -47,6 +51,8 @@ any_case = settings(
 
 @dataclass
 class Request:
+    """An HTTP request that may be malformed. ``length`` overrides its Content-Length."""
+
     method: str
     target: str
     headers: list[tuple[str, bytes]]
@@ -61,7 +67,7 @@ class Request:
         if self.chunked:
             head.append(b"Transfer-Encoding: chunked")
             body = (
-                b"".join(b"%x\r\n%s\r\n" % (len(one), one) for one in (body[:7], body[7:]) if one)
+                b"".join(b"%x\r\n%s\r\n" % (len(chunk), chunk) for chunk in (body[:7], body[7:]) if chunk)
                 + b"0\r\n\r\n"
             )
         else:
@@ -69,11 +75,14 @@ class Request:
         return b"\r\n".join(head) + b"\r\n\r\n" + body
 
 
-# -- what is asked --
+# -- requests --
 
 
 def rarely(others, of):
-    """Mostly of these: what is refused at the door tests nothing behind it."""
+    """Return a strategy that mostly draws from ``of``, and rarely from ``others``.
+
+    A request that is refused at once does not test the code behind that check.
+    """
     return st.integers(0, 9).flatmap(lambda die: st.sampled_from(list(others)) if die == 7 else of)
 
 
@@ -160,7 +169,7 @@ FILES = st.one_of(
     st.text(max_size=60).map(str.encode),
     CONTENTS,
 )
-# As it should be, but for what is in it.
+# Well-formed uploads with arbitrary file names and contents.
 UPLOADS = st.builds(
     lambda kind, name, content: (
         b'--x\r\nContent-Disposition: form-data; name="job"\r\n\r\n%s\r\n'
@@ -180,9 +189,11 @@ FORMS = UPLOADS | st.builds(
 
 @st.composite
 def requests(draw):
-    """One for some route, mostly with its own method and a body of its own kind."""
-    # A change has more to read than a question: half of what is asked.
-    rule = draw(st.one_of(st.sampled_from(RULES), st.sampled_from([one for one in RULES if is_change(one)])))
+    """Draw a request for some route, usually with the method and the kind of body that the route expects."""
+    # POST routes parse more input than GET routes, so they get at least half of the requests.
+    rule = draw(
+        st.one_of(st.sampled_from(RULES), st.sampled_from([route for route in RULES if is_change(route)]))
+    )
     own = ["POST"] if is_change(rule) else ["GET", "GET", "HEAD"]
     method = draw(rarely(["POST", "GET", "OPTIONS", "PUT", "DELETE", "TRACE", "X"], of=st.sampled_from(own)))
     path = re.sub("<.*?>", lambda _: draw(SEGMENTS), rule.rule)
@@ -200,12 +211,12 @@ def requests(draw):
     )
 
 
-# -- what is answered --
+# -- responses --
 
 
 @pytest.fixture
 def job(cluster):
-    """One that is done."""
+    """The id of a job that is done."""
     job_id = cluster.stored(as_file(noise(20, 30)))
     cluster.ended(job_id)
     return job_id
@@ -213,16 +224,16 @@ def job(cluster):
 
 @contextmanager
 def told(port, said):
-    """A connection on which this was said, after which the caller has no more to say."""
+    """Send the bytes on a new connection, close its sending side, and yield the connection."""
     with socket.create_connection(("127.0.0.1", port), timeout=SOON_S) as connection:
-        with suppress(OSError):  # it may have heard enough, answered, and hung up
+        with suppress(OSError):  # the server may answer and close before it has read everything
             connection.sendall(said)
             connection.shutdown(socket.SHUT_WR)
         yield connection
 
 
 def ask(port, said):
-    """The answer; of an event stream only the head."""
+    """Send the bytes, and return the response and its body. The body of an event stream is not read."""
     with told(port, said) as connection:
         answer = http.client.HTTPResponse(connection, method=said.split(b" ", 1)[0].decode())
         with closing(answer):
@@ -232,14 +243,14 @@ def ask(port, said):
 
 
 @pytest.mark.parametrize("role", ["master", "worker"])
-def test_every_request_of_any_route_gets_an_answer_and_a_refusal_its_sentence(cluster, job, role):
+def test_every_request_is_answered_and_every_refusal_has_a_message(cluster, job, role):
     worker = cluster.who(role)
 
     @any_case
     @given(requests())
     def asked(request):
-        said = request.bytes().replace(b"JOB", job.encode())
-        answer, body = ask(worker.port, said)
+        raw_request = request.bytes().replace(b"JOB", job.encode())
+        answer, body = ask(worker.port, raw_request)
         assert answer.status < 500 or answer.status in HONEST, body
         is_page = answer.getheader("Content-Type", "").startswith("text/html") and answer.status == 403
         is_bare = answer.status == 414 and not body  # eventlet's own: too long for a request line
@@ -273,23 +284,24 @@ CUTS = st.integers(0, len(UPLOAD))
 
 
 def damaged(cuts):
-    said = UPLOAD
+    """Return ``UPLOAD`` after replacing, for each cut, ``length`` bytes at ``at`` with ``piece``."""
+    raw_request = UPLOAD
     for at, length, piece in cuts:
-        said = said[:at] + piece + said[at + length :]
-    return said
+        raw_request = raw_request[:at] + piece + raw_request[at + length :]
+    return raw_request
 
 
 def all_of(port, said):
-    """Whatever comes back, to the end."""
-    got = b""
+    """Send the bytes, and return everything that arrives until the connection closes."""
+    received = b""
     with told(port, said) as connection, suppress(ConnectionError):
         while piece := connection.recv(1 << 16):
-            got += piece
-    return got
+            received += piece
+    return received
 
 
 @pytest.mark.parametrize("of", ["port", "probe_port"])
-def test_bytes_that_are_hardly_a_request_come_to_an_end_without_a_500(cluster, of):
+def test_malformed_request_ends_without_a_500(cluster, of):
     port = getattr(cluster.who("master"), of)
 
     @any_case
@@ -302,7 +314,7 @@ def test_bytes_that_are_hardly_a_request_come_to_an_end_without_a_500(cluster, o
     )
     def heard(said):
         statuses = re.findall(rb"HTTP/1\.[01] (\d{3})", all_of(port, said))
-        assert not [one for one in statuses if one[:1] == b"5" and int(one) not in HONEST]
+        assert not [status for status in statuses if status[:1] == b"5" and int(status) not in HONEST]
 
     heard()
     assert cluster.roles(), "the service goes on"

@@ -1,4 +1,7 @@
-"""What a class uploads by mistake or for fun: a status, one plain sentence, and nothing left behind."""
+"""These tests send the bad input that a class uploads by mistake or for fun.
+
+Each refusal must have the right status and one plain sentence, and must leave no file behind.
+"""
 
 import io
 import socket
@@ -17,7 +20,7 @@ from tests.worker.conftest import as_file, is_equalized, noise
 
 @pytest.fixture(autouse=True)
 def nothing_is_left(cluster):
-    """Whatever a test sends: afterwards no file is there that wasn't, but for results."""
+    """Check that a test leaves no new files except results, and that the workers still run."""
     before = cluster.files() | cluster.znodes()
     yield
 
@@ -29,20 +32,22 @@ def nothing_is_left(cluster):
 
 
 def refused(answer, status, *words):
-    """With this status, and one sentence that has these words."""
-    said = answer.json()["error"]
-    assert answer.status_code == status, said
-    assert all(word in said for word in words), said
-    assert "Traceback" not in said
-    assert "\n" not in said
+    """Assert that the response has this status and a one-line error message with these words."""
+    message = answer.json()["error"]
+    assert answer.status_code == status, message
+    assert all(word in message for word in words), message
+    assert "Traceback" not in message
+    assert "\n" not in message
 
 
 def half(kind):
+    """Return the first half of a picture file in the given format."""
     data = as_file(noise(300, 300), kind)
     return data[: len(data) // 2]
 
 
 def moving():
+    """Return an animated PNG with three frames."""
     out = io.BytesIO()
     frames = [Image.fromarray(noise(20, 20)) for _ in range(3)]
     frames[0].save(out, "PNG", save_all=True, append_images=frames[1:])
@@ -50,7 +55,7 @@ def moving():
 
 
 def huge():
-    """A PNG of a few bytes that claims to be 100,000 by 100,000."""
+    """Return a PNG of a few bytes that claims to have 100,000 by 100,000 pixels."""
     chunk = b"IHDR" + struct.pack(">IIBBBBB", 100_000, 100_000, 8, 0, 0, 0, 0)
     head = b"\x89PNG\r\n\x1a\n" + struct.pack(">I", 13) + chunk + struct.pack(">I", zlib.crc32(chunk))
     return head + b"\0\0\0\0IDAT" + bytes(4)
@@ -107,26 +112,26 @@ WHOLE = pytest.mark.whole
         *(pytest.param(name, marks=WHOLE) for name in ("..\\..\\boot.ini", "a\nb.tif", "x" * 5000)),
     ],
 )
-def test_a_name_is_for_people_and_never_a_path(cluster, name):
+def test_file_name_is_sanitized_and_never_used_as_a_path(cluster, name):
     picture = noise(30, 40)
     job_id = cluster.stored(as_file(picture), name)
-    told = cluster.ended(job_id)["name"]
-    assert "/" not in told
-    assert "\\" not in told
-    assert len(told) <= 200
+    shown_name = cluster.ended(job_id)["name"]
+    assert "/" not in shown_name
+    assert "\\" not in shown_name
+    assert len(shown_name) <= 200
     assert is_equalized(cluster.result(job_id), picture)
 
 
-def test_what_nobody_here_has_made_is_not_found(cluster):
+def test_unknown_download_job_or_preview_is_not_found(cluster):
     downloads = ("../x", "%2e%2e/x", "..%2f..%2fetc%2fpasswd", "x_final.png", "", "a" * 3000)
     jobs = ("nobody", "00000000-0000-0000-0000-000000000000", "%00")
     previews = ("..%2f..%2fetc%2fpasswd", "x_before.png", f"{'0' * 36}_after.png")
     kinds = {"download": downloads, "jobs": jobs, "preview": previews}
-    for path in (f"{kind}/{one}" for kind, names in kinds.items() for one in names):
+    for path in (f"{kind}/{name}" for kind, names in kinds.items() for name in names):
         assert cluster.http.get(f"{cluster.master_url()}/{path}").status_code == 404, path
 
 
-def test_a_refused_method_or_coding_is_told_which_one_would_do(cluster):
+def test_refused_method_or_encoding_names_the_accepted_ones(cluster):
     for path, allowed in (("/upload", {"POST"}), ("/jobs", {"GET", "HEAD"})):
         answer = cluster.ask(path, "PUT")
         assert answer.status_code == 405
@@ -147,7 +152,7 @@ def test_a_body_over_the_limit_is_refused_by_its_length(cluster):
         assert b" 413 " in connection.recv(4096).splitlines()[0]
 
 
-def test_a_client_that_goes_away_in_mid_upload(cluster):
+def test_client_that_disconnects_in_mid_upload_leaves_nothing(cluster):
     head = "POST /upload HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n"
     head += "Content-Type: multipart/form-data; boundary=x\r\n\r\n"
     part = '--x\r\nContent-Disposition: form-data; name="image"; filename="a.tif"\r\n\r\n'
@@ -156,7 +161,7 @@ def test_a_client_that_goes_away_in_mid_upload(cluster):
         connection.sendall((head + part).encode() + bytes(3_000_000))
 
 
-def test_a_worker_says_who_is_master(cluster):
+def test_worker_refuses_requests_and_names_the_master(cluster):
     master = cluster.who("master")
     worker = cluster.who("worker")
     for method, path in (("GET", "/"), ("POST", "/upload"), ("GET", "/jobs")):
@@ -164,7 +169,7 @@ def test_a_worker_says_who_is_master(cluster):
 
 
 @pytest.mark.whole
-def test_a_worker_that_comes_while_the_configuration_is_no_json_works_all_the_same(cluster):
+def test_worker_starts_and_works_when_the_configuration_is_not_json(cluster):
     with visit(cluster.hosts) as client:
         client.set(paths.CONFIG, b"chunk_size: 2048")
     for worker in cluster.workers.all:

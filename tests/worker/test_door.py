@@ -1,4 +1,7 @@
-"""Who fills a worker's connections, breaks off, or calls it by another name: real sockets, real workers."""
+"""These tests check a worker's HTTP server with real sockets.
+
+They cover clients that use up its connections, break off a request, or name a foreign host or origin.
+"""
 
 import json
 import resource
@@ -15,7 +18,7 @@ from tests.client import PATIENCE_S
 from tests.conftest import eventually
 from tests.worker.conftest import as_file, is_equalized, noise
 
-# Well below the 60 s after which a silent connection is closed: who has to wait for that is too late.
+# Well below the 60 s after which an idle connection is closed, so a request that waits for that fails.
 AT_ONCE_S = 20.0
 PROBE_S, UPLOAD_S = 1.0, 10.0
 STREAMS = 100  # app/web/site.py
@@ -23,15 +26,16 @@ STREAMS = 100  # app/web/site.py
 
 @pytest.fixture
 def callers():
-    """Closes what is called, and lets this process have enough descriptors for it."""
+    """An exit stack that closes the test's connections. The descriptor limit is raised to fit them."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(2048, hard)), hard))
-    with ExitStack() as calling:
-        yield calling
+    with ExitStack() as connections:
+        yield connections
     resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
 def call(callers, port, said=b"", address="127.0.0.1"):
+    """Open a connection from the source ``address``, send the bytes, and return the connection."""
     connection = callers.enter_context(
         socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S, source_address=(address, 0))
     )
@@ -40,13 +44,13 @@ def call(callers, port, said=b"", address="127.0.0.1"):
 
 
 def answered(connection):
-    """The status, and the sentence."""
+    """Read the response, and return its status and its error message."""
     with connection.makefile("rb") as file:
         head, _, body = file.read().partition(b"\r\n\r\n")
     return int(head.split()[1]), json.loads(body)["error"]
 
 
-# The head of a request, and all but a part of its body.
+# The head of a request and the first bytes of its body.
 BEGUN = b"POST /upload HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000\r\n"
 BEGUN += b"Content-Type: multipart/form-data; boundary=x\r\n\r\n--x"
 
@@ -55,9 +59,9 @@ BEGUN += b"Content-Type: multipart/form-data; boundary=x\r\n\r\n--x"
     "crowd",
     ["unfinished uploads", pytest.param("idle connections and unfinished heads", marks=pytest.mark.whole)],
 )
-def test_who_keeps_a_worker_waiting_keeps_nobody_out(cluster, callers, crowd):
+def test_stalled_connections_do_not_block_probes_or_uploads(cluster, callers, crowd):
     master = cluster.who("master")
-    cluster.warm([master])  # what is timed is the way in, not the start of a process that looks at the upload
+    cluster.warm([master])  # do not time the start of the process that checks the upload
     if crowd == "unfinished uploads":
         for number in range(300):
             call(callers, master.port, BEGUN, f"127.0.0.{2 + number % 2}")
@@ -82,7 +86,7 @@ def test_who_keeps_a_worker_waiting_keeps_nobody_out(cluster, callers, crowd):
 
 
 def is_probed(url):
-    """As a kubelet asks: it waits for a second, and restarts nobody before the third time."""
+    """Return whether the probe succeeds as a kubelet runs it: three attempts of one second each."""
     for _ in range(3):
         with suppress(httpx.TransportError):
             return httpx.get(url, timeout=PROBE_S, trust_env=False).status_code == 200
@@ -99,7 +103,7 @@ def test_the_probes_have_a_listener_of_their_own(cluster):
 
 @pytest.mark.whole
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits another process's descriptors")
-def test_a_worker_without_descriptors_goes_on(cluster, callers):
+def test_worker_survives_running_out_of_file_descriptors(cluster, callers):
     worker = cluster.who("worker")
     before = limit_descriptors(worker, spare=3)
     try:
@@ -114,18 +118,18 @@ def test_a_worker_without_descriptors_goes_on(cluster, callers):
 
 
 def limit_descriptors(worker, spare=0, to=0):
-    """Leave a process so many more than it has now; the limit before."""
+    """Limit the worker to ``spare`` more descriptors, or set its limit to ``to``. Return the old limit."""
     assert worker.pid
     soft, hard = resource.prlimit(worker.pid, resource.RLIMIT_NOFILE)
     # A new descriptor gets the lowest free number, and the limit is for numbers.
-    used = sorted(int(one.name) for one in Path(f"/proc/{worker.pid}/fd").iterdir())
+    used = sorted(int(entry.name) for entry in Path(f"/proc/{worker.pid}/fd").iterdir())
     free = (number for number in range(2048) if number not in used)
     lowest = [next(free) for _ in range(spare + 1)]
     resource.prlimit(worker.pid, resource.RLIMIT_NOFILE, (to or lowest[-1], hard))
     return soft
 
 
-def test_a_foreign_name_is_refused(cluster):
+def test_foreign_host_header_is_refused(cluster):
     headers = {"Host": "evil.example:8080", "Origin": "http://evil.example:8080"}
     for method, path in (("GET", "/"), ("GET", "/jobs"), ("POST", "/upload")):
         answer = cluster.http.request(method, cluster.master_url() + path, headers=headers)
@@ -134,20 +138,18 @@ def test_a_foreign_name_is_refused(cluster):
         assert "ALLOWED_HOSTS" in answer.json()["error"]
 
 
-def test_another_sites_page_changes_nothing_and_a_program_may(cluster):
-    orders = [
-        f"{cluster.master_url()}/{path}" for path in ("upload", "config", "quorum/write", "quorum/read")
-    ]
+def test_cross_site_post_is_refused_but_a_program_may_post(cluster):
+    urls = [f"{cluster.master_url()}/{path}" for path in ("upload", "config", "quorum/write", "quorum/read")]
     for headers in ({"Origin": "http://evil.example"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}):
-        for url in orders:
+        for url in urls:
             answer = cluster.http.post(url, json={"value": "x"}, headers=headers)
             assert answer.status_code == 403, (url, headers)
             assert "another site" in answer.json()["error"]
-    assert cluster.http.post(orders[1], content="chunk_size=1").status_code == 415, "a form is no order"
+    assert cluster.http.post(urls[1], content="chunk_size=1").status_code == 415, "a form is no order"
     assert cluster.ask("/quorum/write", "POST", json={"value": "by curl"}).status_code == 200
 
 
-def test_a_page_behind_a_proxy_that_puts_another_host_in_may_ask(cluster):
+def test_same_origin_post_through_a_host_rewriting_proxy_is_accepted(cluster):
     url, headers = f"{cluster.master_url()}/quorum/read", {"Origin": "https://tunnel.example"}
 
     answer = cluster.http.post(url, json={}, headers=headers)
@@ -159,7 +161,7 @@ def test_a_page_behind_a_proxy_that_puts_another_host_in_may_ask(cluster):
 
 
 @pytest.mark.whole
-def test_event_streams_have_a_limit_and_what_leaves_makes_room(cluster, callers):
+def test_event_streams_are_limited_and_closing_them_makes_room(cluster, callers):
     worker = cluster.who("worker")
     listen = b"GET /logs HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
 
@@ -167,7 +169,7 @@ def test_event_streams_have_a_limit_and_what_leaves_makes_room(cluster, callers)
         stream = call(callers, worker.port, listen)
         return None if b" 503 " in stream.recv(16, socket.MSG_PEEK) else stream
 
-    # One that an earlier test has left counts for a moment.
+    # A stream from an earlier test may still count for a moment.
     streams = [eventually(one_more) for _ in range(STREAMS)]
     status, sentence = answered(call(callers, worker.port, listen))
 
@@ -183,7 +185,7 @@ def test_event_streams_have_a_limit_and_what_leaves_makes_room(cluster, callers)
 PART = b"--x\r\nContent-Disposition: form-data; name=image; filename=a\r\n\r\nabc"
 
 
-def test_an_upload_that_breaks_off_is_the_senders_trouble(cluster, callers):
+def test_truncated_upload_is_answered_with_400(cluster, callers):
     head = b"POST /upload HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
     kind = b"Content-Type: multipart/form-data; boundary=x\r\n"
     for rest in (
@@ -205,7 +207,7 @@ NO_VALUES = ({}, {"value": None}, {"value": 17}, {"value": "x" * 201})
 NO_SIZES = (*({"chunk_size": size} for size in ("many", -1, True)), {"chunk_size": 10, "more": 1}, [1])
 
 
-def test_an_order_that_cannot_be_read_or_done_is_the_senders_trouble(cluster):
+def test_unreadable_or_invalid_json_body_is_answered_with_400(cluster):
     kind = {"Content-Type": "application/json"}
     for path, bodies in (
         ("/quorum/write", [*UNREADABLE, *(json.dumps(order).encode() for order in NO_VALUES)]),

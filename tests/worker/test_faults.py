@@ -1,7 +1,7 @@
-"""Real processes are killed, paused and cut off, and the job ends with the right picture all the same.
+"""These tests kill, pause and disconnect real processes, and check that the job's result is still correct.
 
-Dean & Ghemawat, OSDI 2004, section 3.3: what a worker's failure costs is time. Here that holds for the
-master, too: a job's state is in ZooKeeper and on the shared volume, and in nobody's memory.
+A worker's failure costs only time (Dean & Ghemawat, OSDI 2004, section 3.3). Here that also holds for the
+master, because a job's state is in ZooKeeper and on the shared volume, not in a process's memory.
 """
 
 import shutil
@@ -20,7 +20,7 @@ from tests.client import PATIENCE_S, TRIES, AbortedError
 from tests.conftest import until, visit
 from tests.worker.conftest import as_file, is_equalized, noise
 
-# Big enough, and in small enough tasks, that a phase takes long enough to be hit in its middle.
+# A large picture and small tasks make a phase long enough to inject a fault in its middle.
 CHUNK = 24
 SHAPE = (3000, 2200)
 LONG_SESSION_S = 40.0
@@ -28,12 +28,13 @@ LONG_SESSION_S = 40.0
 
 @pytest.fixture
 def picture(cluster):
+    """A large picture. The cluster is configured to split it into many small tasks."""
     cluster.configure(CHUNK)
     return noise(*SHAPE)
 
 
 def is_right(cluster, job_id, picture):
-    """Whether the job ends with the picture that one process makes, and leaves nothing but its record."""
+    """Assert that the job's result is correct and that only its record remains, then return True."""
     assert is_equalized(cluster.result(job_id), picture)
     cluster.heal()  # a dead worker's disk keeps its copies until it is back
     cluster.leaves_only_its_record(job_id)
@@ -41,12 +42,12 @@ def is_right(cluster, job_id, picture):
 
 
 def is_aborted(sending):
-    """Whether that is what a client was told in the end."""
+    """Return whether the upload in the future ``sending`` ended as aborted."""
     return isinstance(sending.exception(), AbortedError)
 
 
 @pytest.mark.whole
-def test_a_job_survives_its_master_and_a_worker_at_once(cluster, picture):
+def test_job_survives_the_crash_of_the_master_and_a_worker_at_once(cluster, picture):
     victims = [cluster.who("master"), cluster.plain()[0]]
     job_id = cluster.caught(as_file(picture), "equalize", at_least=10)
 
@@ -76,8 +77,11 @@ def test_an_upload_survives_the_backup_that_dies_before_its_ack(cluster, picture
 
 
 @pytest.mark.whole
-def test_a_former_primary_drops_its_copy_of_what_was_aborted_without_it(cluster):
-    """It had published when it died; the next one settled that, and only a primary or a backup is told."""
+def test_former_primary_drops_its_copy_of_an_upload_aborted_without_it(cluster):
+    """The primary died after it had published the upload, and its successor aborted the upload.
+
+    The former primary returns as a plain worker, and only a primary or a backup is notified of outcomes.
+    """
     worker = cluster.who("worker")
     cluster.kill(worker)
     job_id, digest = str(uuid.uuid4()), sha256(b"its manifest")
@@ -111,8 +115,8 @@ def test_a_job_survives_ten_seconds_without_zookeeper(cluster, picture, servers)
     assert is_right(cluster, job_id, picture)
 
 
-def test_an_acknowledged_upload_is_there_after_its_primary_and_the_shared_copy_are_gone(cluster):
-    """Which is also a job that survives its master."""
+def test_acknowledged_upload_survives_losing_primary_and_shared_copy(cluster):
+    """This also tests that a job survives the crash of its master."""
     cluster.configure(CHUNK)
     picture, master = noise(800, 600), cluster.who("master")
     job_id = cluster.stored(as_file(picture))
@@ -126,7 +130,7 @@ def test_an_acknowledged_upload_is_there_after_its_primary_and_the_shared_copy_a
 
 
 @pytest.mark.whole
-def test_a_shared_copy_that_is_truncated_in_mid_job_is_made_anew(cluster, picture):
+def test_shared_copy_truncated_in_mid_job_is_restored(cluster, picture):
     with cluster.halted(as_file(picture), "histograms") as job_id:
         for path in cluster.workers.shared_dir.glob(f"*/*{job_id}*"):
             for file in [path] if path.is_file() else path.glob("input.*"):
@@ -160,16 +164,16 @@ def test_the_same_key_twice_is_one_job(cluster):
 
 
 @pytest.mark.whole
-def test_the_same_key_from_two_clients_at_once_is_one_job(cluster):
+def test_same_key_from_two_clients_at_once_is_one_job(cluster):
     data = as_file(noise(1500, 1500))
 
-    for _ in range(TRIES):  # what is aborted, both send by another key
+    for _ in range(TRIES):  # after an abort, both clients retry with a new key
         with ThreadPoolExecutor(2) as clients:
             sent = [clients.submit(cluster.insist, data, key) for key in [str(uuid.uuid4())] * 2]
         if not any(map(is_aborted, sent)):
             break
 
-    ids = {one.result() for one in sent}
+    ids = {future.result() for future in sent}
     assert len(ids) == 1
     assert cluster.ended(ids.pop())["state"] == "done"
 
@@ -186,7 +190,7 @@ def test_a_key_with_another_file_is_refused(cluster):
 
 
 @pytest.mark.whole
-def test_a_stubborn_client_with_a_key_gets_one_job_through_a_change_of_masters(cluster):
+def test_retry_with_the_same_key_is_one_job_across_a_failover(cluster):
     data = as_file(noise(1200, 1200))
     cluster.kill(cluster.who("master"))
     cluster.heal()
@@ -203,7 +207,7 @@ def test_a_stubborn_client_with_a_key_gets_one_job_through_a_change_of_masters(c
 
 
 @pytest.mark.whole
-def test_an_orderly_end_hands_over_before_a_session_could_expire(cluster_of_long_sessions, picture):
+def test_graceful_shutdown_hands_over_before_the_session_could_expire(cluster_of_long_sessions, picture):
     cluster = cluster_of_long_sessions
     job_id = cluster.stored(as_file(picture))
     master = cluster.who("master")
@@ -212,7 +216,7 @@ def test_an_orderly_end_hands_over_before_a_session_could_expire(cluster_of_long
     master.send(signal.SIGTERM)
     cluster.new_master(other_than=master)
 
-    # Less than a crash would cost: its session. The bench has the seconds.
+    # A crash would cost a whole session timeout. The benchmarks measure the actual time.
     assert time.monotonic() - began < LONG_SESSION_S
     assert master.gone(time.monotonic() + PATIENCE_S)
     assert master.ended().endswith("has ended with status 0")
@@ -221,14 +225,14 @@ def test_an_orderly_end_hands_over_before_a_session_could_expire(cluster_of_long
 
 @pytest.fixture
 def cluster_of_long_sessions(cluster):
-    """Their expiry is far beyond what a hand-over takes on the busiest machine."""
+    """Workers whose session timeout is far longer than a handover takes, even on a busy machine."""
     cluster.restart_all(command=("env", f"SESSION_TIMEOUT_S={LONG_SESSION_S:g}", *COMMAND))
     yield cluster
     cluster.restart_all()
 
 
 @pytest.mark.whole
-def test_a_job_whose_upload_is_lost_waits_alone_until_any_workers_disk_is_back(cluster, picture, tmp_path):
+def test_job_with_a_lost_upload_waits_for_a_copy_and_blocks_no_other(cluster, picture, tmp_path):
     with cluster.holding(cluster.plain()):  # it must not be done before all of them are gone
         job_id, kept = cluster.stored(as_file(picture)), cluster.who("master").backup_dir
         for worker in cluster.workers.all:
@@ -250,7 +254,7 @@ def test_a_job_whose_upload_is_lost_waits_alone_until_any_workers_disk_is_back(c
 
 
 @pytest.mark.whole
-def test_a_znode_that_nobody_here_would_have_made_keeps_nobody_from_leading(cluster):
+def test_foreign_znode_below_jobs_does_not_prevent_a_failover(cluster):
     strange = "/jobs/my job"
     with visit(cluster.hosts) as client:
         client.create(strange, b"by a student, in zkCli.sh")
@@ -268,7 +272,7 @@ def test_a_znode_that_nobody_here_would_have_made_keeps_nobody_from_leading(clus
 
 
 @pytest.mark.whole
-def test_a_master_whose_connection_breaks_and_comes_back_goes_on_as_the_same(cluster, picture, servers):
+def test_job_and_results_survive_a_rolling_restart_of_zookeeper(cluster, picture, servers):
     epoch = max(node["epoch"] or 0 for node in nodes(cluster))
     job_id = cluster.stored(as_file(picture))
     earlier = cluster.stored(as_file(noise(50, 50)))
@@ -277,7 +281,7 @@ def test_a_master_whose_connection_breaks_and_comes_back_goes_on_as_the_same(clu
     for server in (1, 2, 3):  # every session moves at least once, none expires
         servers.kill(server)
         servers.restart(server)
-        servers.mend()  # until it serves again: without a majority, sessions expire
+        servers.mend()  # wait until it serves again, because sessions expire without a majority
 
     assert is_right(cluster, job_id, picture)
     assert max(node["epoch"] or 0 for node in nodes(cluster)) >= epoch
@@ -285,5 +289,8 @@ def test_a_master_whose_connection_breaks_and_comes_back_goes_on_as_the_same(clu
 
 
 def nodes(cluster):
-    answer = until(lambda: (told := cluster.of_master("/cluster")).status_code == 200 and told, cluster.roles)
+    """Return the nodes that the master lists at /cluster."""
+    answer = until(
+        lambda: (reply := cluster.of_master("/cluster")).status_code == 200 and reply, cluster.roles
+    )
     return list(answer.json()["nodes"])

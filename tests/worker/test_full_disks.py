@@ -1,4 +1,7 @@
-"""Disks that are full: the primary's, the backup's, the shared volume, in each step. Each is a tmpfs."""
+"""These tests fill the primary's disk, the backup's disk and the shared volume at each stage of a job.
+
+Each disk is a small tmpfs.
+"""
 
 import contextlib
 import os
@@ -17,11 +20,13 @@ pytestmark = [pytest.mark.whole, pytest.mark.skipif(os.geteuid() != 0, reason="m
 
 
 def folders(cluster):
+    """Return the shared volume and each worker's own folder."""
     return [cluster.workers.shared_dir, *(worker.backup_dir for worker in cluster.workers.all)]
 
 
 @pytest.fixture(scope="module")
 def small_disks(cluster_of_five):
+    """Five workers whose folders are each a tmpfs of ``SIZE_MIB``."""
     cluster = cluster_of_five
     cluster.heal()
 
@@ -31,7 +36,7 @@ def small_disks(cluster_of_five):
 
     def unmount():
         for folder in folders(cluster):
-            # Lazily: a process that was ended may still be on its way out.
+            # Unmount lazily, because a terminated process may not have exited yet.
             subprocess.run(["umount", "--lazy", folder], check=True)
 
     cluster.restart_all(mount)
@@ -46,14 +51,14 @@ def small_disks(cluster_of_five):
 
 @pytest.fixture
 def fill(small_disks):
-    """Fill a disk, but for so many MiB; emptied again afterwards."""
+    """A function that fills a disk until ``free_mib`` MiB remain. The space is freed after the test."""
     small_disks.heal()
-    made = []
+    fillers = []
 
     def fill(folder, free_mib):
-        stuff = folder / "somebody-elses-file"
-        made.append(stuff)
-        with stuff.open("wb") as file:
+        filler = folder / "somebody-elses-file"
+        fillers.append(filler)
+        with filler.open("wb") as file:
             for _ in range(20):
                 free = os.statvfs(folder).f_bavail * os.statvfs(folder).f_frsize
                 with contextlib.suppress(OSError):  # a job has taken some of it since we asked
@@ -62,12 +67,12 @@ def fill(small_disks):
         raise AssertionError(f"{folder} can't be filled")
 
     yield fill
-    for stuff in made:
-        stuff.unlink(missing_ok=True)
+    for filler in fillers:
+        filler.unlink(missing_ok=True)
 
 
 def leaves_nothing_and_goes_on(cluster, folder):
-    """As soon as there is room again."""
+    """Assert that no file of the upload remains, and that a job succeeds once there is room again."""
 
     def left():
         return [path for path in cluster.files() if "somebody" not in path and "/results/" not in path]

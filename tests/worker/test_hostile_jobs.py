@@ -1,4 +1,7 @@
-"""A job may end, hold or fill its process: it fails in a sentence, and every worker keeps its session."""
+"""These tests run jobs that exit, hang or exhaust the memory of their process.
+
+Such a job must fail with a one-sentence reason, and every worker must keep its ZooKeeper session.
+"""
 
 import sys
 
@@ -7,7 +10,8 @@ import pytest
 from app.zookeeper import client as zk, paths
 from tests.conftest import ROOT, visit
 
-# Sessions are shorter than a job holds its process, and no shorter than that: a busy machine pauses, too.
+# The session timeout is shorter than the time for which a job hangs. It is only slightly shorter,
+# because a busy machine also pauses processes.
 COMMAND = (
     "env", "JOB_MEMORY_MIB=160", "SESSION_TIMEOUT_S=9",
     sys.executable, "-m", "proof.chaos.chaos_worker", str(ROOT / "tests/unit/jobs/hostile"),
@@ -18,6 +22,7 @@ pytestmark = [pytest.mark.whole, pytest.mark.timeout(300)]
 
 @pytest.fixture(scope="module")
 def hostile(cluster_of_five):
+    """Five workers that have the hostile jobs and a low memory limit."""
     cluster_of_five.heal()
     cluster_of_five.restart_all(command=COMMAND)
     try:
@@ -28,14 +33,22 @@ def hostile(cluster_of_five):
 
 @pytest.fixture(scope="module")
 def hasty(hostile):
-    """For what holds its process. All else has a minute: a busy machine starts a process in ten seconds."""
+    """The same workers with a task timeout of ten seconds, for jobs that hang.
+
+    The other tests keep the timeout of a minute, because a busy machine can take ten seconds to start a
+    process.
+    """
     hostile.restart_all(command=("env", "TASK_TIMEOUT_S=10", *COMMAND))
     return hostile
 
 
 def sessions(cluster):
+    """Return the ZooKeeper session id of each registered worker, by pod."""
     with visit(cluster.hosts) as client:
-        found = {one.pod: zk.get(client, paths.node(one.pod), zk.Deadline(10)) for one in cluster.workers.all}
+        found = {
+            worker.pod: zk.get(client, paths.node(worker.pod), zk.Deadline(10))
+            for worker in cluster.workers.all
+        }
         return {pod: node[1].ephemeralOwner for pod, node in found.items() if node is not None}
 
 
@@ -49,21 +62,25 @@ def sessions(cluster):
         ("finish recurse", "harm failed 3 times: RecursionError"),
     ],
 )
-def test_a_job_that_harms_its_process_three_times_fails_in_a_sentence_that_says_how(hostile, told, why):
+def test_job_that_crashes_its_process_three_times_fails_with_the_reason(hostile, told, why):
     fails(hostile, told, why)
 
 
-def test_an_upload_that_harms_the_process_that_looks_at_it_is_refused(hostile):
+def test_upload_that_crashes_the_checking_process_is_refused(hostile):
     is_refused(hostile, "check end", "ended with status 3")
 
 
-def test_a_job_that_holds_its_process_three_times_fails_in_a_sentence_that_says_so(hasty):
+def test_job_that_hangs_three_times_fails_with_the_reason(hasty):
     fails(hasty, "map hold", "harm: task 0 of harm failed 3 times: its process took longer than 10 s")
     is_refused(hasty, "check hold", "took longer than 10 s")
 
 
 def fails(cluster, told, why):
-    """And nothing else does: the next job ends right, and every worker has the session that it had."""
+    """Assert that the job fails with the reason ``why``, and that nothing else is affected.
+
+    The next job must succeed, and every worker must keep its session. ``told`` is the uploaded text, which
+    tells the job how to misbehave.
+    """
     before = sessions(cluster)
 
     job = cluster.ended(cluster.stored(told.encode(), job="harm"))
@@ -76,6 +93,7 @@ def fails(cluster, told, why):
 
 
 def is_refused(cluster, told, why):
+    """Assert that an upload of the text ``told`` is refused with the reason ``why``."""
     answer = cluster.upload(told.encode(), job="harm")
 
     assert answer.status_code == 422

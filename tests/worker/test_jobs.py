@@ -1,4 +1,4 @@
-"""Jobs on five workers, with nothing in their way."""
+"""These tests run jobs on five workers and check the HTTP API for their progress and results."""
 
 import json
 from collections import Counter
@@ -10,7 +10,7 @@ from tests.conftest import ROOT
 from tests.worker.conftest import as_file, noise
 
 
-def test_the_engine_knows_nothing_of_pictures(cluster):
+def test_word_count_job_runs_on_the_same_engine(cluster):
     cluster.configure(50)
     text = "the quick brown fox\njumps over the lazy dog\n" * 400
 
@@ -34,8 +34,8 @@ def test_a_download_has_its_upload_s_name_and_can_be_resumed(cluster):
     assert (again.status_code, again.content) == (304, b"")
 
 
-def test_the_event_stream_tells_of_a_job_as_it_goes(cluster):
-    cluster.configure(10)  # a job that is over within a moment (app/web/stream.py) is told of once
+def test_event_stream_reports_the_progress_of_a_job(cluster):
+    cluster.configure(10)  # slow the job down: app/web/stream.py merges the events of a very short job
     master = cluster.who("master")
     states = []
     with cluster.http.stream("GET", f"{master.url}/events") as events:
@@ -62,7 +62,7 @@ def test_the_page_comes_from_the_master_and_asks_no_other_host(cluster):
 
 
 @pytest.mark.whole
-def test_the_list_of_jobs_goes_on_page_by_page_under_another_master_too(cluster):
+def test_job_list_can_be_paged_after_a_master_failover(cluster):
     ids = [cluster.stored(f"text {number}".encode(), "text.txt", job="wordcount") for number in range(60)]
     for job_id in ids:
         cluster.ended(job_id)
@@ -83,11 +83,11 @@ def test_the_list_of_jobs_goes_on_page_by_page_under_another_master_too(cluster)
 
 
 @pytest.mark.whole
-def test_what_make_test_cluster_uploads_ends_right(cluster, tmp_path):
-    """Its script runs in a pod, where no test sees it."""
+def test_uploader_script_of_make_test_cluster_succeeds(cluster, tmp_path):
+    """The script normally runs in a pod, where no other test covers it."""
     (tmp_path / "enough").touch()
     script = (ROOT / "proof/cluster/uploader.py").read_text(encoding="utf-8")
-    done = python("-", cluster.master_url(), tmp_path, "60", input=script)
+    process = python("-", cluster.master_url(), tmp_path, "60", input=script)
 
-    assert (done.returncode, done.stdout.partition(":")[0], done.stderr) == (0, "4 uploads", "")
+    assert (process.returncode, process.stdout.partition(":")[0], process.stderr) == (0, "4 uploads", "")
     assert (tmp_path / "begun").exists()

@@ -1,4 +1,4 @@
-"""A class at once, and a long history."""
+"""These tests check the workers with a whole class of clients at once, and with a long job history."""
 
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.whole
 
 @pytest.mark.timeout(600)
 def test_thirty_clients_fetch_all_their_ninety_results(cluster):
-    """Behind the large ones others are looked at as a whole only when their turn comes."""
+    """Uploads that queue behind the large ones are checked in full only when their turn comes."""
     large = as_file(np.zeros((7_000, 7_000), np.uint8), "JPEG")
     pictures = [noise(40 + number, 50) for number in range(90)]
 
@@ -30,8 +30,8 @@ def test_thirty_clients_fetch_all_their_ninety_results(cluster):
 
 
 @pytest.mark.timeout(600)
-def test_after_10_000_ended_jobs_another_leads_and_any_page_of_them_is_found(cluster):
-    """Who would read them all at first would not lead within a client's patience."""
+def test_failover_and_paging_work_after_10_000_ended_jobs(cluster):
+    """A new master that read all ended jobs first would not take over before the client's timeout."""
     jobs = []
     with visit(cluster.hosts) as client:
         add(client, jobs, 10_000)

@@ -1,4 +1,4 @@
-"""The page before five workers; each of its panels has tests in tests/page, which need more time."""
+"""This is a quick test of the page with five workers. The slower tests of each panel are in tests/page."""
 
 from tests.page.conftest import entrance, tab, tab_of
 from tests.worker.conftest import as_file, is_equalized, noise
@@ -6,7 +6,7 @@ from tests.worker.conftest import as_file, is_equalized, noise
 __all__ = ["entrance", "tab", "tab_of"]
 
 
-def test_the_page_says_who_is_who_and_follows_an_upload_to_its_result(tab, cluster):
+def test_page_shows_the_roles_and_follows_an_upload_to_its_result(tab, cluster):
     tab.says(".card.master", cluster.who("master").pod, "★ master", "hosts")
     tab.says(".card.backup", cluster.who("backup").pod, "◆ backup")
     assert tab.page.locator(".card").count() == 5

@@ -1,4 +1,4 @@
-"""The pages' commands for `make lab`, as a user types them in another terminal."""
+"""These tests run the documented commands for ``make lab`` as a user types them in a second terminal."""
 
 import json
 import re
@@ -18,22 +18,22 @@ DEMO_LINES = [
 ]
 
 
-def test_there_is_something_to_type():
+def test_documented_commands_are_found():
     assert len(CURL_LINES) == 4
     assert len(DEMO_LINES) == 3
 
 
-def test_an_upload_by_curl_gives_the_picture_that_one_process_makes(cluster, tmp_path):
+def test_documented_curl_commands_give_correct_results(cluster, tmp_path):
     picture = noise(700, 900)
     (tmp_path / "picture.png").write_bytes(as_file(picture, "PNG"))
     (tmp_path / "words.txt").write_text("to be or not to be\n", encoding="utf-8")
-    said = {}
+    responses = {}
 
     for line in CURL_LINES:
-        done = ended("sh", "-c", line.replace("http://localhost:8080", cluster.master_url()), cwd=tmp_path)
-        said[line] = json.loads(done.stdout)
+        process = ended("sh", "-c", line.replace("http://localhost:8080", cluster.master_url()), cwd=tmp_path)
+        responses[line] = json.loads(process.stdout)
 
-    upload, jobs, words, nodes = (said[line] for line in CURL_LINES)
+    upload, jobs, words, nodes = (responses[line] for line in CURL_LINES)
     assert is_equalized(cluster.result(upload["job_id"]), picture)
     assert any(job["job_id"] == job["id"] == upload["job_id"] for job in jobs)
     assert b'"be": 2' in cluster.result(words["job_id"])
@@ -41,12 +41,12 @@ def test_an_upload_by_curl_gives_the_picture_that_one_process_makes(cluster, tmp
 
 
 @pytest.mark.parametrize("line", DEMO_LINES)
-def test_a_demo_with_live_workers_holds(cluster, line):
+def test_demo_with_live_workers_holds(cluster, line):
     command = f"export ZK_HOSTS={cluster.hosts}; {line}".replace(".venv/bin/python", sys.executable)
-    command = command.replace("--watch 60", "--watch 8")  # a minute is for who deletes pods meanwhile
+    command = command.replace("--watch 60", "--watch 8")  # only a user who deletes pods needs 60 s
 
-    done = ended("sh", "-c", command, env=surroundings())
+    process = ended("sh", "-c", command, env=surroundings())
 
-    assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-2000:]
-    assert re.match("VERDICT held", done.stdout.splitlines()[-1])
-    assert all(f"worker-{number}" in done.stdout for number in range(1, 6))
+    assert process.returncode == 0, process.stdout[-2000:] + process.stderr[-2000:]
+    assert re.match("VERDICT held", process.stdout.splitlines()[-1])
+    assert all(f"worker-{number}" in process.stdout for number in range(1, 6))

@@ -1,4 +1,7 @@
-"""Back to a release and forth again, worker by worker: what was acknowledged is done, what was done stays."""
+"""These tests downgrade the workers to an earlier release and upgrade them again, a few at a time.
+
+Every acknowledged job must finish, and every finished result must remain available.
+"""
 
 import signal
 import subprocess
@@ -14,12 +17,12 @@ from tests.worker.conftest import PATIENCE_S, as_file, is_equalized, noise
 
 pytestmark = [pytest.mark.whole, pytest.mark.timeout(600)]
 
-FIRST = "aec68f7"  # it removes every result that it has no record of, and knows no history
+FIRST = "aec68f7"  # this release has no job history, and removes every result that it has no record of
 
 
 @pytest.fixture(params=[FIRST, "8d1c273", "4c04658", "f8951413"])
 def released(request, tmp_path):
-    """What starts a worker of that release; its packages are today's."""
+    """An earlier release's commit, and the command that starts its worker with the installed packages."""
     archive = subprocess.run(
         ["git", "archive", request.param, "app"], cwd=ROOT, capture_output=True, timeout=60, check=False
     )
@@ -30,7 +33,7 @@ def released(request, tmp_path):
 
 
 class Story:
-    """What users have uploaded, and must find again."""
+    """The pictures that users have uploaded, whose results must remain available."""
 
     def __init__(self, cluster):
         self.cluster = cluster
@@ -42,16 +45,16 @@ class Story:
         self.pictures[self.cluster.stored(as_file(picture))] = picture
 
     def leave_unfinished(self):
-        """A job in the middle of its many tasks."""
+        """Start a job with many tasks, and return while it is still running."""
         picture = noise(600, 50)
         self.pictures[self.cluster.caught(as_file(picture), "histograms")] = picture
 
     def replace(self, command):
-        """Two of five, then the others; uploads go on."""
-        for some in (self.cluster.workers.all[:2], self.cluster.workers.all[2:]):
-            for worker in some:
+        """Restart two workers with ``command`` and then the other three, with an upload after each group."""
+        for group in (self.cluster.workers.all[:2], self.cluster.workers.all[2:]):
+            for worker in group:
                 worker.send(signal.SIGTERM)
-            for worker in some:
+            for worker in group:
                 assert worker.gone(time.monotonic() + PATIENCE_S)
                 worker.ended()
                 worker.start(command)
@@ -59,14 +62,14 @@ class Story:
         self.cluster.settle()
 
     def ends_well(self):
-        """Each result is right, each job is listed, and a retry finds its own."""
+        """Assert that each result is correct, each job is listed, and a retried upload finds its job."""
         for job_id, picture in self.pictures.items():
             assert is_equalized(self.cluster.result(job_id), picture)
             assert self.cluster.insist(as_file(picture), job_id) == job_id
         assert {*self.pictures} <= {job["id"] for job in self.cluster.of_master("/jobs").json()}
 
 
-def test_back_and_forth(cluster, released):
+def test_jobs_survive_a_rolling_downgrade_and_upgrade(cluster, released):
     release, command = released
     lines = [line.split(" -- ")[1] for line in lines_of("docs/kubernetes.md") if "/shared/kept" in line]
 

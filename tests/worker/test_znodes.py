@@ -1,7 +1,8 @@
-"""Every znode is harmed while jobs run and a page is open: what doesn't fit is left alone; nobody restarts.
+"""These tests damage every kind of znode while jobs run and a page is open.
 
-Any client of an open ensemble can write, forbid or delete what it likes. That costs what was harmed, for as
-long as it is harmed, and nothing else: other jobs end right, and what is mended works again.
+Any client of an open ensemble can overwrite a znode, deny access to it, or delete it. The workers must
+ignore data that is invalid, and must not restart. The damage may affect only what depends on that znode,
+and only while it lasts: other jobs finish correctly, and a repaired znode works again.
 """
 
 import json
@@ -27,16 +28,16 @@ from tests.conftest import until, visit
 
 pytestmark = pytest.mark.whole
 
-# A job that lasts, whatever the machine does: each piece two seconds of a worker.
+# These workers have a job that is slow on any machine: each piece takes a worker two seconds.
 SLOW = (sys.executable, "-m", "proof.chaos.chaos_worker")
 PHASE = "dwelling"
 PIECES = 20
-HARMED_S = 0.2  # how long one harm lasts
+HARMED_S = 0.2  # how long each znode stays damaged
 MOST_BYTES = 1_048_575 - 1_024  # one znode over jute.maxbuffer can't be written at all
-# Of one worker in one test, a few hundred lines are usual; who says the same at every look has thousands.
+# A worker usually logs a few hundred lines per test. One that repeats a message at every read logs thousands.
 MOST_LINES = 3_000
 
-# Garbage, a mebibyte, brackets without an end, numbers without an end and fields of the wrong kind.
+# Garbage, a mebibyte of digits, unclosed brackets, and a huge number with fields of the wrong type.
 BYTES = [
     b"\xff\xfe no json, \x00 no utf-8",
     b"9" * MOST_BYTES,
@@ -47,12 +48,12 @@ KINDS = ["written over", "unreadable", "deleted", "deleted and made again"]
 _OURS = ("digest", "test:secret")
 
 
-# --- harm -------------------------------------------------------------------------------------------------
+# --- damage -----------------------------------------------------------------------------------------------
 
 
 @dataclass
 class Subtree:
-    """A znode as it was, with everything below it."""
+    """A saved copy of a znode and its descendants."""
 
     path: str
     data: bytes
@@ -61,6 +62,7 @@ class Subtree:
 
 
 def snapshot(client, path):
+    """Return a copy of the subtree at ``path``, or None if the znode does not exist."""
     with suppress(NoNodeError):
         data, stat = client.get(path)
         children = [snapshot(client, f"{path.rstrip('/')}/{name}") for name in client.get_children(path)]
@@ -69,7 +71,7 @@ def snapshot(client, path):
 
 
 def delete(client, path):
-    """With what is below it, in one transaction; again where somebody has added to it meanwhile."""
+    """Delete a subtree in one transaction, and retry if another client has added to it meanwhile."""
     deadline = zk.Deadline(PATIENCE_S)
     while client.exists(path):
         assert not deadline.passed, f"{path} comes again and again"
@@ -79,52 +81,52 @@ def delete(client, path):
 
 @contextmanager
 def harmed(cluster, kind, path):
-    """For the length of the block; False if there was no such znode."""
+    """Damage a znode for the duration of the block, and yield whether the znode existed."""
     with visit(cluster.hosts) as client:
-        was = zk.insist(client, lambda: snapshot(client, path), zk.Deadline(PATIENCE_S))
-        if was is not None:
-            _harm(client, kind, was)
-    yield was is not None
-    if was is not None:
+        original = zk.insist(client, lambda: snapshot(client, path), zk.Deadline(PATIENCE_S))
+        if original is not None:
+            _harm(client, kind, original)
+    yield original is not None
+    if original is not None:
         with visit(cluster.hosts) as client:
-            zk.insist(client, lambda: _mend(client, kind, was), zk.Deadline(PATIENCE_S))
+            zk.insist(client, lambda: _mend(client, kind, original), zk.Deadline(PATIENCE_S))
 
 
-def _harm(client, kind, was):
-    with suppress(NoNodeError, ConnectionLoss):  # it was done meanwhile; or harmed, as far as anybody knows
+def _harm(client, kind, original):
+    with suppress(NoNodeError, ConnectionLoss):  # the znode is gone already, or the outcome is unknown
         if kind == "written over":
             for data in BYTES:
-                client.set(was.path, data)
+                client.set(original.path, data)
                 time.sleep(HARMED_S / 4)  # long enough to be seen
         elif kind == "unreadable":
-            client.set_acls(was.path, [make_digest_acl("test", "secret", all=True)])
+            client.set_acls(original.path, [make_digest_acl("test", "secret", all=True)])
         else:
-            delete(client, was.path)
+            delete(client, original.path)
             if kind == "deleted and made again":
                 with suppress(NodeExistsError):
-                    client.create(was.path, was.data)
+                    client.create(original.path, original.data)
 
 
-def _mend(client, kind, was):
-    with suppress(NoNodeError, BadVersionError):  # its owner has mended it meanwhile
+def _mend(client, kind, original):
+    with suppress(NoNodeError, BadVersionError):  # its owner has repaired it meanwhile
         if kind == "written over":
-            data, stat = client.get(was.path)
+            data, stat = client.get(original.path)
             if data in BYTES:
-                client.set(was.path, was.data, version=stat.version)
+                client.set(original.path, original.data, version=stat.version)
         elif kind == "unreadable":
             client.add_auth(*_OURS)
-            client.set_acls(was.path, OPEN_ACL_UNSAFE)
-        elif kind == "deleted and made again" and was.ephemeral:
-            stat = client.exists(was.path)
+            client.set_acls(original.path, OPEN_ACL_UNSAFE)
+        elif kind == "deleted and made again" and original.ephemeral:
+            stat = client.exists(original.path)
             if stat is not None and stat.ephemeralOwner == 0:
-                client.delete(was.path)
+                client.delete(original.path)
 
 
 # --- the page ---------------------------------------------------------------------------------------------
 
 
 class OpenPage:
-    """Follows the master's stream of events as a page does; comes back where it breaks off."""
+    """A client that follows the master's event stream as a page does, and reconnects when it breaks."""
 
     def __init__(self, cluster):
         self._cluster = cluster
@@ -145,10 +147,10 @@ class OpenPage:
                 for worker in self._cluster.workers.all:
                     with (
                         suppress(httpx.HTTPError),
-                        http.stream("GET", f"{worker.url}/events?page&logs") as told,
+                        http.stream("GET", f"{worker.url}/events?page&logs") as response,
                     ):
-                        if told.status_code == 200:
-                            self._read(told.iter_lines())
+                        if response.status_code == 200:
+                            self._read(response.iter_lines())
 
     def _read(self, lines):
         kind = ""
@@ -177,7 +179,7 @@ class OpenPage:
 
 @pytest.fixture(scope="module")
 def slow(cluster_of_five):
-    """The five, with a job beside the others that takes its time."""
+    """Five workers that also offer the slow job ``dwell``."""
     cluster_of_five.heal()
     cluster_of_five.restart_all(command=SLOW)
     yield cluster_of_five
@@ -185,16 +187,18 @@ def slow(cluster_of_five):
 
 
 def slow_job(cluster, pieces=PIECES):
+    """Start a slow job, and return its id and the lines of its input."""
     lines = [uuid.uuid4().hex for _ in range(pieces)]
     return cluster.stored("\n".join(lines).encode(), "some.txt", job="dwell"), lines
 
 
 def ends_right(cluster, job_id, lines):
+    """Assert that the job's result counts each of its lines once."""
     assert json.loads(cluster.result(job_id))["words"] == dict.fromkeys(lines, 1)
 
 
 def each(cluster, kind, harmful):
-    """One after the other; whoever is alive answers all the while."""
+    """Damage the znodes one after the other, and assert that every worker stays healthy meanwhile."""
     for path in harmful:
         with harmed(cluster, kind, path):
             time.sleep(HARMED_S)
@@ -204,7 +208,10 @@ def each(cluster, kind, harmful):
 
 @contextmanager
 def everything_works_after_it(cluster):
-    """Without a restart, and without a flood of words; and the page, that was open, shows it."""
+    """Assert that the cluster works after the block, without a restart or a flood of log lines.
+
+    A page that stays open during the block must show the healthy cluster afterwards.
+    """
     cluster.settle()
     pids = [worker.pid for worker in cluster.workers.all]
     lines = [worker.log.read_bytes().count(b"\n") for worker in cluster.workers.all]
@@ -224,13 +231,15 @@ def everything_works_after_it(cluster):
     answer = cluster.ask("/quorum/read", "POST", json={})
     assert answer.status_code == 200, answer.text
     assert value in answer.text
-    more = [worker.log.read_bytes().count(b"\n") for worker in cluster.workers.all]
-    said = [after - before for before, after in zip(lines, more, strict=True)]
-    assert max(said) < MOST_LINES, cluster.workers.all[said.index(max(said))].log.read_text()[-3000:]
+    lines_after = [worker.log.read_bytes().count(b"\n") for worker in cluster.workers.all]
+    new_lines = [after - before for before, after in zip(lines, lines_after, strict=True)]
+    assert max(new_lines) < MOST_LINES, cluster.workers.all[new_lines.index(max(new_lines))].log.read_text()[
+        -3000:
+    ]
 
 
 def of_all(cluster):
-    """What all jobs share: roots last, for they have everything below them."""
+    """Return the znodes that all jobs share. Roots come last, because they contain the others."""
     plain, master = cluster.plain()[0], cluster.who("master")
     with visit(cluster.hosts) as client:
         seats = [seat for seat in client.get_children(paths.ELECTION) if seat.startswith(f"{plain.pod}~")]
@@ -253,7 +262,7 @@ def of_all(cluster):
 
 
 def of_the_ended(cluster, job_id):
-    """A job that has ended, and the lists of all that have."""
+    """Return the znode of an ended job, and the znodes that list all ended jobs."""
     with visit(cluster.hosts) as client:
         pages = client.get_children(paths.HISTORY)
     listed = (paths.listed(paths.HISTORY, page) for page in pages)
@@ -261,7 +270,7 @@ def of_the_ended(cluster, job_id):
 
 
 def of_a_job(job_id):
-    """Of one that runs; tasks before, in and behind what is computed."""
+    """Return the znodes of a running job, including those of finished, running and pending tasks."""
     return [
         paths.backup_ack(job_id),
         paths.outcome(job_id),
@@ -276,9 +285,9 @@ def of_a_job(job_id):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_every_znode_is_harmed_while_jobs_run(slow, kind):
-    """The job whose own znodes are deleted may fail, with a sentence, or be aborted; all others end right."""
-    can_be_mended = kind in ("written over", "unreadable")
+def test_cluster_survives_damage_to_every_znode_while_jobs_run(slow, kind):
+    """A job whose own znodes are deleted may fail with a reason or be aborted. All other jobs succeed."""
+    repairable = kind in ("written over", "unreadable")
     with everything_works_after_it(slow):
         ended, _ = slow_job(slow, 1)
         slow.ended(ended)
@@ -289,21 +298,24 @@ def test_every_znode_is_harmed_while_jobs_run(slow, kind):
         each(slow, kind, of_a_job(victim[0]))
         each(slow, kind, of_all(slow))
         ends_right(slow, *other)
-        # Without an ACK and an outcome, who takes over aborts it.
+        # The next master aborts a job that has neither an ACK nor an outcome.
         last = slow.until(victim[0], lambda job: job["state"] in ("done", "failed", "aborted"))
-        if last["state"] == "done" or can_be_mended:
+        if last["state"] == "done" or repairable:
             ends_right(slow, *victim)
         assert last["state"] != "failed" or last["error"]
 
         doomed = slow_job(slow)
         slow.until(doomed[0], lambda job: job["tasks_done"] > 0)
         each(slow, kind, [paths.job(doomed[0]), paths.JOBS])
-        if can_be_mended:
+        if repairable:
             ends_right(slow, *doomed)
 
 
 def is_opened(pipe):
-    """Whether somebody reads it, or waits to: until there is a writer, that is all that opening it does."""
+    """Return whether a process has the named pipe open for reading, or is waiting to open it.
+
+    A reader blocks in ``open`` until there is a writer.
+    """
     try:
         os.close(os.open(pipe, os.O_WRONLY | os.O_NONBLOCK))
     except OSError:  # no such reader
@@ -312,7 +324,7 @@ def is_opened(pipe):
 
 
 def test_a_forged_offer_reads_no_file_and_allocates_nothing(slow):
-    """What stands on the board is another's word: it opens only what is the job's own."""
+    """An offer on the board is untrusted input, so a worker opens only the job's own files."""
     pipe = slow.workers.shared_dir / "uploads" / "another"
     os.mkfifo(pipe)
     with everything_works_after_it(slow):
