@@ -25,7 +25,7 @@ from tests.homework.classes import MOODLE, ONE, TWO, FakeRunner, zipped
 
 RIGHT = quorum_answers.RIGHT
 WRONG = quorum_answers.WRONG["a read only reads"][0]
-# What a solution does before it defines correct functions, and a part of its row. Each ends without a limit.
+# What a solution does before it defines correct functions, and a part of its row.
 HOSTILE = {
     "deletes": (
         "import os, shutil\nshutil.rmtree({folder!r}, ignore_errors=True)\nos.remove(__file__)",

@@ -71,14 +71,12 @@ def test_job_list_can_be_paged_after_a_master_failover(cluster):
     cluster.kill(old)
     cluster.new_master(other_than=old)
 
-    found = []
-    page = cluster.ask("/jobs")
-    while len(found) < len(ids):
-        found += [job["job_id"] for job in page.json() if job["job_id"] not in found]
-        if len(found) < len(ids):
-            page = cluster.ask(page.links["next"]["url"])
+    first_page = cluster.ask("/jobs")
+    second_page = cluster.ask(first_page.links["next"]["url"])
 
-    assert set(found[: len(ids)]) == set(ids)
+    # Other entries may be among them: an aborted attempt, or a job of the previous test that ended late.
+    assert len(first_page.json()) < len(ids)
+    assert set(ids) <= {job["job_id"] for job in [*first_page.json(), *second_page.json()]}
     assert cluster.ask("/jobs?before=nobody").status_code == 404
 
 
