@@ -44,7 +44,7 @@ class Studio:
 
 
 def shoot(page: Page, name: str, *, whole: bool = False) -> None:
-    """Save the viewport, or the entire page if ``whole`` is true, as docs/screenshots/NAME.png."""
+    """Save the viewport, or the entire page if ``whole`` is true, as a PNG file in docs/screenshots."""
     data = page.screenshot(full_page=whole)
     picture = Image.open(io.BytesIO(data)).convert("RGB").quantize(COLOURS, dither=Image.Dither.NONE)
     picture.save(FOLDER / f"{name}.png", optimize=True)

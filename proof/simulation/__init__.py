@@ -4,7 +4,7 @@ The project's own code runs against the simulated servers of lab/simulated, in v
 determines one run completely. In the code, a workload is called a "world".
 
 - ``simulated_stage`` has the harness and the fault injection that all workloads share.
-- ``worlds`` has a NAME_world.py for each workload. A course module uses its demo as its workload.
+- ``worlds`` has one module for each workload. A course module uses its demo as its workload.
 - ``scenarios`` has the scripted fault schedules of the workload ``recovery``.
 - ``command`` starts a process for each run, and ``report`` summarizes the results.
 """

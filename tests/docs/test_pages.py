@@ -94,6 +94,7 @@ MADE = {
     "full.py",  # a demo that a test writes
     "Quorum.py",
     "app/jobs/letters.py",
+    "app/jobs/lines.py",
     "demo_NAME.py",
     "demo_guests.py",  # docs/another-week.md
     "guest_list.py",

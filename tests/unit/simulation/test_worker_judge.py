@@ -163,5 +163,5 @@ def test_cluster_or_pair_that_does_not_recover_is_a_violation():
         scene: ["five workers come back, with copies on two machines: not in time"]
     }
     audit = SimpleNamespace(verdicts=lambda: [("one leads", Verdict("held", "one did"))])
-    verdicts = pair_world._verdicts(audit, whole=False)
+    verdicts = pair_world._verdicts(audit, healthy=False)
     assert [(judge, verdict.outcome) for judge, verdict in verdicts][1:] == [("a pair again", "violated")]
