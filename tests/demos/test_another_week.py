@@ -29,6 +29,7 @@ def own_folder(tmp_path):
     return tmp_path
 
 
+@pytest.mark.whole
 def test_a_module_built_from_the_docs_works_in_any_folder(own_folder):
     def run(*words):
         process = python("-m", *words, cwd=own_folder, env=surroundings() | {"PYTHONPATH": str(ROOT)})

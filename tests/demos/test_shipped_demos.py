@@ -9,11 +9,12 @@ from tests.conftest import ROOT
 
 # Other tests run the three top-level demos in the fast suite, too.
 DEMOS = [
-    *(pytest.param(path, id=path.name, marks=pytest.mark.whole) for path in sorted(ROOT.glob("demo_*.py"))),
+    *(pytest.param(path, id=path.name) for path in sorted(ROOT.glob("demo_*.py"))),
     *(pytest.param(path, id=path.name) for path in sorted(ROOT.glob("docs/**/demo_*.py"))),
 ]
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize("script", DEMOS)
 def test_the_demo_reaches_a_verdict_with_its_default_options(script):
     environ = surroundings() | {"PYTHONPATH": str(ROOT)}
