@@ -7,7 +7,6 @@ import pytest
 from tests.commands import python, surroundings
 from tests.conftest import ROOT
 
-# Other tests run the three top-level demos in the fast suite, too.
 DEMOS = [
     *(pytest.param(path, id=path.name) for path in sorted(ROOT.glob("demo_*.py"))),
     *(pytest.param(path, id=path.name) for path in sorted(ROOT.glob("docs/**/demo_*.py"))),
