@@ -119,6 +119,7 @@ def test_the_timeline_shows_the_naive_version_then_the_full_protocol(simulate, t
     assert all(key["ordered"] for key in full["keys"])
 
 
+@pytest.mark.whole
 def test_step_waits_for_enter_and_prints_a_working_look_command(ensemble):
     """This is the only fast test that runs a demo exactly as a user sees it."""
     before = roots(ensemble.hosts)

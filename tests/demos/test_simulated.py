@@ -20,7 +20,7 @@ from app.demo.demo_run import restart_in_simulation
 from app.errors import BadSettingError
 from tests.commands import ended, python
 from tests.conftest import eventually
-from tests.demos.playing import DEMOS, FIRST_IS_FAST, Playing, simulated
+from tests.demos.playing import DEMOS, Playing, simulated
 
 
 @pytest.mark.parametrize(
@@ -38,8 +38,9 @@ def test_the_same_seed_gives_the_same_output_and_history(demo, tmp_path):
     assert "disturbed" not in first.stdout
 
 
-@pytest.mark.parametrize("operations", [40, pytest.param(200, marks=pytest.mark.whole)])
-@pytest.mark.parametrize("demo", FIRST_IS_FAST)
+@pytest.mark.whole
+@pytest.mark.parametrize("operations", [40, 200])
+@pytest.mark.parametrize("demo", DEMOS)
 def test_any_workload_size_holds_and_the_json_fault_count_matches(demo, operations, simulate):
     load = f"--protocol full --operations {operations} --clients 8 --faults random --json"
     run = simulate(demo, *load.split())
@@ -48,9 +49,10 @@ def test_any_workload_size_holds_and_the_json_fault_count_matches(demo, operatio
     assert demo == "hard" or f"{report['faults']} faults so far" in report["witness"]
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize(
     "option",
-    ["--history=-", *(pytest.param(name, marks=pytest.mark.whole) for name in ("--no-color", "--json"))],
+    ["--history=-", "--no-color", "--json"],
 )
 def test_a_closed_output_pipe_does_not_crash_a_demo(option):
     demo = f"{sys.executable} demo_easy_eventual.py --simulated --acts 3 {option}"
@@ -58,6 +60,7 @@ def test_a_closed_output_pipe_does_not_crash_a_demo(option):
     assert (run.returncode, "Traceback" in run.stderr) == (0, False), run.stderr
 
 
+@pytest.mark.whole
 def test_the_naive_backup_sees_its_jobs_although_its_server_lags(simulate):
     """With seed 37 the server lags at the critical moment. Another seed gives another run."""
     run = simulated("medium", "--protocol", "notes", seed=37)
@@ -145,6 +148,7 @@ def test_a_full_disk_is_reported_in_one_line(monkeypatch, capsys):
     assert capsys.readouterr().err.startswith("demo_hard_quorum.py: cannot create temporary files")
 
 
+@pytest.mark.whole
 def test_without_a_backend_the_lab_simulates_and_names_what_is_missing(tmp_path):
     """ZK_HOSTS is unset, Docker is unreachable, and PATH and HOME are empty, hiding Java and apt-get."""
     nothing = {"PATH": str(tmp_path), "HOME": str(tmp_path), "DOCKER_HOST": f"unix://{tmp_path}/docker.sock"}

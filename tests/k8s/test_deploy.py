@@ -75,6 +75,7 @@ def test_workers_get_the_new_image_on_every_runtime(minikube, runtime, nodes):
     assert applied.count('nodeSelector: {kubernetes.io/hostname: "minikube"}') == 2 * (len(nodes) > 1)
 
 
+@pytest.mark.whole
 def test_zookeeper_is_not_pinned_with_another_storage_class(minikube):
     minikube.cluster(nodes=["minikube", "minikube-m02"])
     minikube.answer({"get storageclass": {"output": "hostpath.csi.k8s.io"}})
@@ -91,6 +92,7 @@ def test_failed_build_stops_before_anything_is_applied(minikube):
     assert not [line for line in minikube.commands() if "apply" in line]
 
 
+@pytest.mark.whole
 def test_small_deploy_has_one_server_and_less_memory(minikube):
     minikube.cluster(**NEW)
     minikube.run("deploy", "--small")
@@ -110,6 +112,7 @@ def test_redeploy_keeps_the_number_of_zookeeper_servers(minikube, servers, optio
     assert re.search(rf"servers.* {servers}\b.*make undeploy", errors)
 
 
+@pytest.mark.whole
 def test_redeploy_keeps_the_runtime_and_restarts_the_workers(minikube):
     minikube.cluster(runtime="containerd", running=False, applied=["zk-app:latest"])
     status, output, errors = minikube.run("deploy", "--memory", "6144", "--context", "class")

@@ -205,6 +205,7 @@ def test_each_command_has_a_help_page_under_the_name_that_was_typed(name):
     assert output.split()[:5] == ["usage:", "python", "-m", "lab", name]
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize(
     ("command", "needless"),
     [
@@ -219,6 +220,7 @@ def test_a_command_does_not_import_the_other_commands(command, needless):
     assert imported & needless == set()
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize("arguments", [[], ["--help"], ["letters", "book.txt"]])
 def test_the_job_process_refuses_to_be_started_by_hand(arguments):
     result = python("-m", "app.jobs", *arguments)

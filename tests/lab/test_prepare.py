@@ -43,6 +43,7 @@ def asked(monkeypatch, tmp_path):
     return commands
 
 
+@pytest.mark.whole
 def test_package_set_is_installed_once_and_covers_its_subsets(asked, tmp_path):
     venv = tmp_path / "venv"
     assert [prepare.main([str(venv), name]) for name in ("demo", "demo", "all", "demo", "all")] == [0] * 5

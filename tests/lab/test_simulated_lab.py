@@ -28,11 +28,12 @@ class Class(Client):
         return {node["role"]: node["pod"] for node in self.ask("/cluster").json()["nodes"]}
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize(
     ("asked", "environment", "why"),
     [
         pytest.param(["--simulated"], {}, "simulating 5 workers", id="asked"),
-        pytest.param([], WITHOUT_POSIX, "WSL2", id="windows", marks=pytest.mark.whole),
+        pytest.param([], WITHOUT_POSIX, "WSL2", id="windows"),
     ],
 )
 def test_a_job_outlives_its_master_without_any_server(asked, environment, why):

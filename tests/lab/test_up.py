@@ -76,6 +76,7 @@ def test_worker_gets_its_settings_but_not_the_control_socket(cluster):
     assert not any(variable.startswith("LAB_CONTROL=") for variable in environ)
 
 
+@pytest.mark.whole
 def test_url_follows_the_master_after_a_failover(cluster):
     cluster.wait_whole()
     master = cluster.master()
@@ -86,6 +87,7 @@ def test_url_follows_the_master_after_a_failover(cluster):
     cluster.until_said(f"{found} is now the master (pid {cluster.pid_of(found)})")
 
 
+@pytest.mark.whole
 def test_killed_worker_restarts_with_the_same_name_and_port(cluster):
     cluster.wait_whole()
     before = cluster.pid_of("worker-3")

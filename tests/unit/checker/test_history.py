@@ -25,6 +25,7 @@ def recorder(sink=None):
     return Recorder(sink, clock=lambda: next(ticks))
 
 
+@pytest.mark.whole
 @given(any_histories(), st.lists(FAULTS, max_size=4))
 def test_a_history_survives_being_written_and_read(operations, faults):
     history = History.of([*operations, *faults])

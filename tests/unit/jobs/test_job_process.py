@@ -46,13 +46,14 @@ def asked(process, folder, act, job="harm"):
     return process.call(Cut(job=job, source=source, array=folder / "array", chunk_size=1))
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize(
     ("act", "why"),
     [
         ("end", "exited with status 3"),
         ("take", "needed more than the 128 MiB"),
-        pytest.param("crash", "was killed by SIGSEGV", marks=pytest.mark.whole),
-        pytest.param("close", "exited with status 1", marks=pytest.mark.whole),
+        ("crash", "was killed by SIGSEGV"),
+        ("close", "exited with status 1"),
     ],
 )
 def test_process_that_dies_is_replaced_for_the_next_call(process, tmp_path, act, why):
@@ -73,7 +74,8 @@ def test_job_exception_is_reported_and_the_process_survives(process, tmp_path, a
     assert process.pid == before is not None
 
 
-@pytest.mark.parametrize("act", ["hold", pytest.param("sleep", marks=pytest.mark.whole)])
+@pytest.mark.whole
+@pytest.mark.parametrize("act", ["hold", "sleep"])
 def test_hanging_job_times_out_without_blocking_the_worker(tmp_path, act):
     process, turns = JobProcess(MEMORY_BYTES, timeout_s=2), []
 
@@ -107,12 +109,14 @@ def test_grown_process_is_replaced_after_returning_its_result(tmp_path):
         process.stop()
 
 
+@pytest.mark.whole
 def test_job_output_cannot_pass_for_a_reply_of_the_process(process, tmp_path):
     with pytest.raises(JobProcessLost, match="invalid response"):
         asked(process, tmp_path, "babble")
     assert asked(process, tmp_path, "print").extension == ".txt"
 
 
+@pytest.mark.whole
 def test_tiff_with_an_oversized_strip_is_reported_as_out_of_memory(process, tmp_path):
     """The picture fits in memory, but the picture and its strip together do not."""
     path, side = tmp_path / "source", 7_000
@@ -138,6 +142,7 @@ def test_preview_reads_an_open_file_that_was_deleted(process, tmp_path):
             process.call(Preview(job="equalize", most_px=16), file)
 
 
+@pytest.mark.whole
 @pytest.mark.parametrize("patience_s", [60, None], ids=["an upload", "a stored job"])
 def test_call_that_waits_too_long_raises_busy(process, tmp_path, patience_s):
     """This holds whichever call is in progress, and whether the waiting call is a Cut or a Check."""
@@ -154,6 +159,7 @@ def test_call_that_waits_too_long_raises_busy(process, tmp_path, patience_s):
     assert asked(process, tmp_path, "fine").extension == ".txt"
 
 
+@pytest.mark.whole
 def test_check_waits_only_for_the_call_in_progress(process, tmp_path):
     (tmp_path / "source").write_text("fine", encoding="ascii")
     cut = Cut(job="harm", source=tmp_path / "source", array=tmp_path / "array", chunk_size=1)
@@ -166,6 +172,7 @@ def test_check_waits_only_for_the_call_in_progress(process, tmp_path):
     assert ended == [cut, calls[3], cut, cut]
 
 
+@pytest.mark.whole
 def test_call_runs_only_with_the_code_version_that_it_names(process, tmp_path, monkeypatch):
     """The version covers the job's file and the files beside it that the job imports."""
     monkeypatch.setattr(jobs, "__path__", [*jobs.__path__, str(tmp_path)])
@@ -190,6 +197,7 @@ def test_call_runs_only_with_the_code_version_that_it_names(process, tmp_path, m
     assert code_digest("wordcount") == codes[1], "which has nothing to do with it"
 
 
+@pytest.mark.whole
 def test_stop_ends_the_process_and_rejects_further_calls(process, tmp_path):
     asked(process, tmp_path, "fine")
     pid = process.pid
