@@ -74,10 +74,13 @@ def _amount(value: float, unit: str) -> str:
     return f"{round(value, 2):g} {_UNITS.get(unit, unit)}".rstrip()
 
 
+def _fills_main_table(report: Mapping[str, Any]) -> bool:
+    return all(report[part] for part in ("rows", "trace", "growth", *_PREFIXES))
+
+
 def _with_tables(page: str, report: Mapping[str, Any]) -> str:
     """Return the page with each table replaced for which the report has results of every kind."""
-    is_complete = all(report[part] for part in ("rows", "trace", "growth", *_PREFIXES))
-    main_table = _table(report) if is_complete else ""
+    main_table = _table(report) if _fills_main_table(report) else ""
     for marker, table in (("bench.json", main_table), ("bench.json: causal", _causal_table(report))):
         if table:
             before, opening, rest = page.partition(f"<!-- {marker} -->\n")
@@ -93,6 +96,8 @@ def main() -> None:
     if report["left_out"]:
         sys.exit(f"the report is incomplete ({report['left_out'][0]}): run `make bench` again")
     PAGE.write_text(_with_tables(PAGE.read_text(encoding="utf-8"), report), encoding="utf-8")
+    if not _fills_main_table(report):
+        sys.stderr.write("the main table is unchanged: it needs a run of `make bench` without --only\n")
 
 
 if __name__ == "__main__":
