@@ -106,6 +106,14 @@ def _same_json(first: Value, second: Value) -> bool:
     return bool(parsed[0] == parsed[1])
 
 
+def _likeness(recorded: Value) -> str:
+    """Return a text that equal data shares, such as 5 and "5.0". Very large integers may share it too."""
+    try:
+        return json.dumps(json.loads(str(recorded), parse_int=float), sort_keys=True)
+    except (ValueError, RecursionError):
+        return str(recorded)
+
+
 def _spelling(value: object) -> str:
     """Return a text that tells apart values which a history records alike, such as b"a" and "a"."""
     return saferepr(bytes(value) if isinstance(value, bytearray | memoryview) else value)
@@ -119,20 +127,22 @@ class _WrittenValues:
 
     Attributes:
         confused: Two different written values that both fit one read. Empty if there was no such read.
-        has_guessed: Whether the history tells two such values apart, so that it may name the wrong one.
+        guessed: Two such values that the history tells apart, so that it may name the wrong one.
     """
 
     def __init__(self) -> None:
         self._is_text: dict[Value, bool] = {}  # for each recorded value, whether it was given as text
         self._spellings: defaultdict[Value, set[str]] = defaultdict(set)  # for each recorded value
         self.confused: list[str] = []
-        self.has_guessed = False
+        self.guessed: list[str] = []
+        self._alike: defaultdict[str, set[Value]] = defaultdict(set)  # the recorded values, by _likeness
 
     def add(self, value: object) -> Value:
         """Note a value that is being written, and return it as the history holds it."""
         recorded = _recordable(value)
         self._is_text[recorded] = _is_text(value)
         self._spellings[recorded].add(_spelling(value))
+        self._alike[_likeness(recorded)].add(recorded)
         return recorded
 
     def match(self, value: object) -> Value:
@@ -140,11 +150,13 @@ class _WrittenValues:
         recorded = self._find(value)
         spellings = self._spellings.get(recorded, set())
         if _spelling(value) not in spellings:  # b"5" can come from a write of "5" and from a write of 5
-            of_integer = self._spellings_of_integer(recorded)
-            self.has_guessed |= bool(spellings and of_integer - spellings)
-            spellings = spellings | of_integer
+            spellings = spellings | self._spellings_of_integer(recorded)
         if len(spellings) > 1 and not self.confused:
             self.confused = sorted(spellings)[:2]
+        alike = self._alike.get(_likeness(recorded), set())
+        rivals = [written for written in alike if written != recorded and self._fits(written, value)]
+        if rivals and not self.guessed:
+            self.guessed = sorted(min(self._spellings[each]) for each in (recorded, *rivals))[:2]
         return recorded
 
     def _spellings_of_integer(self, text: Value) -> set[str]:
@@ -160,11 +172,11 @@ class _WrittenValues:
             return recorded
         if recorded == "":  # the data of a znode that nobody has set
             return None
-        for written, was_text in self._is_text.items():
-            # Two different texts are different values, even "1.1" and "1.10".
-            if not (was_text and _is_text(value)) and _same_json(written, recorded):
-                return written
-        return recorded
+        return next((written for written in self._is_text if self._fits(written, value)), recorded)
+
+    def _fits(self, written: Value, value: object) -> bool:
+        # Two different texts are different values, even "1.1" and "1.10".
+        return not (self._is_text[written] and _is_text(value)) and _same_json(written, _recordable(value))
 
 
 def recorded_read(
@@ -304,8 +316,9 @@ class RunHistory:
                 but cannot cause one.
         """
         for key, written in self._written.items():
-            if (written.has_guessed if only_guesses else written.confused) and key.startswith(self.key("")):
-                both, name = " and ".join(written.confused), key.removeprefix(self.key(""))
+            values = written.guessed if only_guesses else written.confused
+            if values and key.startswith(self.key("")):
+                both, name = " and ".join(values), key.removeprefix(self.key(""))
                 problem = f"{both} were both written to {name!r}, and a read of them counts as one value"
                 return f"{problem}: write values that differ as text"
         return None

@@ -2,7 +2,8 @@
 
 import json
 import shlex
-from itertools import count, permutations
+from functools import partial
+from itertools import count, permutations, product
 
 import pytest
 
@@ -125,6 +126,7 @@ def test_a_refused_value_that_nobody_reads_leaves_no_doubt(failure, run):
         ("write(key, '[1]'); write(key, [1]); read(key, '[1]')", IN_DOUBT),
         ("write(key, 5); write(key, '5'); read(key, b'5')", IN_DOUBT),
         ("write(key, '5'); write(key, 5); read(key, b'5')", IN_DOUBT),
+        ("write(key, b'5'); write(key, 5); read(key, b'5')", IN_DOUBT),
         ("write(key, '5'); write(key, 6); read(key, b'5')", VIOLATED),
         ("write(key, b'a'); write(key, 'a'); write(key, 'b'); read(key, 'a')", VIOLATED),
         ("write(key, b'a'); read(key, 'a'); write(key, 'a'); write(key, 'b'); read(key, 'b')", HELD),
@@ -195,6 +197,33 @@ def test_data_and_its_json_are_one_value_and_a_stale_read_of_it_is_caught(option
 )
 def test_a_read_is_matched_only_with_an_equal_value(writes, seen, outcome):
     assert verdict_after(writes, seen) == outcome
+
+
+# Each value, and the bytes that a demo would store for it.
+ALIKE = [
+    (5, b"5"), ("5", b"5"), (b"5", b"5"), (5.0, b"5.0"), (6, b"6"), ("6", b"6"),
+    ([1], b"[1]"), ("[1]", b"[1]"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("reads_between", [False, True])
+@pytest.mark.parametrize("decode", [bytes, bytes.decode, json.loads])
+def test_a_correct_store_is_never_blamed_for_values_that_look_alike(decode, reads_between):
+    for writes in product(ALIKE, repeat=3):
+        records = RunHistory(Recorder(clock=count().__next__))
+        for number, (value, stored) in enumerate(writes, 1):
+            records.write("ada", "note", value, lambda: None)
+            if reads_between or number == len(writes):
+                records.read("bob", "note", partial(decode, stored))
+        outcome = judge_registers(records.history("full")).outcome
+        assert outcome == "held" or records._confusion(only_guesses=True), writes
+
+
+def test_a_stale_read_never_holds_among_values_that_look_alike():
+    for writes in product(ALIKE, repeat=3):
+        for _, stale in writes[:-1]:
+            if json.loads(stale) != json.loads(writes[-1][1]):
+                assert verdict_after([value for value, _ in writes], stale) == "violated", (writes, stale)
 
 
 def test_a_key_of_a_version_that_does_not_run_is_reported(run):
