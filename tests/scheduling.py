@@ -51,29 +51,38 @@ _FAST_TOGETHER = {
         "tests/demos/test_show_znode.py",
     )
 }
-# The slowest groups start first, so that the other processes do not wait for them at the end. A folder
-# stands for its files.
+# The slowest groups start first, so that the other processes do not wait for them at the end. Groups that
+# mostly wait alternate with groups that compute, so that no core is idle. A folder stands for its files.
 _LONGEST = (
     "containers",
     "workers",
-    "demos on real servers",
-    "classroom",
     "homework on the site",
     "lab on the site",
+    "demos on real servers",
     "tests/homework/test_full_marks.py",
     "tests/site/test_course.py",
+    "classroom lesson",
     "tests/lab/test_bench.py",
+    "classroom",
+    "tests/site/",
     "pods",
     "page",
-    "tests/site/",
     "tests/lab/test_matrix.py",
     "tests/lab/test_mutation.py",
+    "tests/lab/test_up.py",
     "tests/homework/",
+    "tests/lab/test_ensemble.py",
     "tests/demos/test_course_modules.py",
     "tests/docs/",
     "tests/lab/",
+    "replays",
+    "tests/unit/simulation/",
+    "tests/unit/jobs/test_on_dask.py",
     "tests/demos/",
+    "tests/k8s/",
     "tests/unit/jobs/test_image_limits.py",
+    "tests/unit/viewer/",
+    "tests/unit/web/",
 )
 
 
