@@ -42,6 +42,8 @@ def test_page_follows_a_job_to_its_end_across_a_master_crash(tab, cluster, tab_o
 # A master that is killed right after its election has not yet saved its bar for the next master.
 _HAS_LED_FOR_SECONDS = """(pod) => {
     const bars = [...document.querySelectorAll('.leader')].filter((bar) => bar.title.startsWith(pod));
+    const epoch = (bar) => Number(bar.title.split(' ').at(-1));
+    bars.sort((one, other) => epoch(one) - epoch(other));  // the page moves an updated bar to the end
     return parseFloat(bars.at(-1)?.style.width) > 4;  // per cent of two minutes
 }"""
 
