@@ -154,7 +154,7 @@ class _WrittenValues:
         if len(spellings) > 1 and not self.confused:
             self.confused = sorted(spellings)[:2]
         alike = self._alike.get(_likeness(recorded), set())
-        rivals = [written for written in alike if written != recorded and self._fits(written, value)]
+        rivals = [*self._fitting(value, alike - {recorded})]
         if rivals and not self.guessed:
             self.guessed = sorted(min(self._spellings[each]) for each in (recorded, *rivals))[:2]
         return recorded
@@ -172,11 +172,15 @@ class _WrittenValues:
             return recorded
         if recorded == "":  # the data of a znode that nobody has set
             return None
-        return next((written for written in self._is_text if self._fits(written, value)), recorded)
+        return next(self._fitting(value, self._is_text), recorded)
 
-    def _fits(self, written: Value, value: object) -> bool:
-        # Two different texts are different values, even "1.1" and "1.10".
-        return not (self._is_text[written] and _is_text(value)) and _same_json(written, _recordable(value))
+    def _fitting(self, value: object, candidates: Collection[Value]) -> Iterator[Value]:
+        """Yield the written values among ``candidates`` that a read of ``value`` may have returned."""
+        recorded, is_text = _recordable(value), _is_text(value)
+        for written in candidates:
+            # Two different texts are different values, even "1.1" and "1.10".
+            if not (self._is_text[written] and is_text) and _same_json(written, recorded):
+                yield written
 
 
 def recorded_read(
