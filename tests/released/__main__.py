@@ -137,7 +137,7 @@ def recorded(code, hosts, den):
 
 
 def taught(code):
-    """Return the release's jobs, demos, documented examples and homework solutions, by file name."""
+    """Return the release's jobs, demos, documented examples, homework solutions and tests, by file name."""
     guides = sorted(page for page in code.glob("docs/**/*.md") if page.name != "python-api.md")
     pages = "".join(page.read_text() for page in guides)
     (job,) = [block for block in re.findall(r"```python\n(.*?)```", pages, re.S) if job_in(block)]
@@ -150,7 +150,18 @@ def taught(code):
         **{name: program for name, program in jobs.items() if job_in(program)},
         **{demo.name: demo.read_text() for demo in demos},
         **answers,
+        **tests_with_the_fixture(code),
     }
+
+
+def tests_with_the_fixture(code):
+    """Return the tests of the release's scripts, and the tests on its term-project page, by file name."""
+    tests = {f"tests/{file.name}": file.read_text() for file in sorted(code.glob("tests/scripts/test_*.py"))}
+    page = code / "docs" / "guides" / "term-project.md"
+    if page.is_file():  # since 15.0
+        blocks = re.findall(r"```python\n(.*?)```", page.read_text(), re.S)
+        tests["tests/test_term_project.py"] = "\n\n".join(blocks)
+    return tests
 
 
 def histories(code):
