@@ -103,6 +103,13 @@ def _library_names(tree: ast.AST, folders: tuple[Path, ...]) -> Iterator[tuple[i
             package = used.partition(".")[0]
             if any((folder / f"{package}.py").is_file() or (folder / package).is_dir() for folder in folders):
                 continue
-            if package not in sys.stdlib_module_names | _ALWAYS_INSTALLED:
+            is_everywhere = package in sys.stdlib_module_names | _ALWAYS_INSTALLED
+            if not is_everywhere and not _is_in_a_subfolder(package, folders[0]):
                 yield node.lineno, package
             yield from ((node.lineno, part) for part in _NOT_EVERYWHERE if f"{used}.".startswith(f"{part}."))
+
+
+def _is_in_a_subfolder(module: str, folder: Path) -> bool:
+    """A student may add a subfolder to ``sys.path``. A deeper search could take long in a home folder."""
+    patterns = f"*/{module}.py", f"*/{module}/*.py", f"*/*/{module}.py"
+    return any(any(folder.glob(pattern)) for pattern in patterns)

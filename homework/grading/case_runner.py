@@ -31,6 +31,7 @@ from homework.grading.submission import (
     reference_functions,
     use_reference,
 )
+from homework.grading.submission._loader import loaded_files
 
 LOOP_S = 10.0  # CPU time, so that a busy machine does not matter; a correct submission needs about 1 s
 _MAX_MESSAGE_LENGTH = 2000  # a submission can produce text of any length
@@ -141,8 +142,8 @@ def _load_error(file: Path) -> str:
         with limited_calls(file):
             load_submission(file)
     except SyntaxError as error:
-        if error.lineno is None:  # UTF-16, as PowerShell's ">" writes it
-            return f"{file.name} is not a UTF-8 text file. Save it with the encoding UTF-8."
+        if error.lineno is None:  # the loader's message names the file that has the wrong encoding
+            return str(error)
         return f"{Path(error.filename or file).name}, line {error.lineno}: {error.msg}"
     except (Exception, SystemExit, EndlessLoop) as error:  # noqa: BLE001 (a submission can raise anything)
         return _describe_exception(file, error)
@@ -198,8 +199,9 @@ def _is_missing(file: Path, error: BaseException) -> bool:
 
 def _describe_exception(file: Path, error: BaseException) -> str:
     """Describe an exception for the student, with the line of the submission that raised it."""
-    own = [frame for frame in traceback.extract_tb(error.__traceback__) if Path(frame.filename) == file]
-    where = f"{own[-1].name}, line {own[-1].lineno}".replace("<module>", file.name) if own else file.name
+    files = loaded_files()
+    own = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.filename in files]
+    where = _place(own[-1], file) if own else file.name
     if isinstance(error, AttributeError) and _is_missing(file, error):
         return f"{file.name} does not define {error.name}, which the assignment requires."
     if isinstance(error, SystemExit):
@@ -212,9 +214,21 @@ def _describe_exception(file: Path, error: BaseException) -> str:
             "function's arguments."
         )
     if isinstance(error, NotImplementedError) and own and own[-1].name != "<module>":
-        return f"{own[-1].name} is not written yet: line {own[-1].lineno} raises NotImplementedError"
+        return f"{own[-1].name} is not written yet: {_line(own[-1], file)} raises NotImplementedError"
     notes = "".join(f" ({note})" for note in getattr(error, "__notes__", []))
     return f"{where} raised {type(error).__name__}{f': {error}' if str(error) else ''}{notes}"
+
+
+def _place(frame: traceback.FrameSummary, file: Path) -> str:
+    if frame.name == "<module>":
+        return f"{Path(frame.filename).name}, line {frame.lineno}"
+    return f"{frame.name}, {_line(frame, file)}"
+
+
+def _line(frame: traceback.FrameSummary, file: Path) -> str:
+    """Name a line, and also its file unless that is the submission ``file``."""
+    own = Path(frame.filename)
+    return f"line {frame.lineno}" if own == file else f"line {frame.lineno} of {own.name}"
 
 
 def isolate_process(seconds: float) -> TextIO:

@@ -6,20 +6,23 @@ submission is therefore compiled with postponed annotations, so that it behaves 
 
 import __future__
 
+import os
 import sys
+import traceback
 from collections.abc import Sequence
 from functools import lru_cache
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from types import CodeType, ModuleType
 
-import homework
+from app._project.folders import PACKAGES
 
 
 @lru_cache(maxsize=16)  # the test cases load a submission many times
 def _compiled(source: bytes, path: str) -> CodeType:
     if b"\0" in source:  # Python before 3.11.4 would raise ValueError for this
-        raise SyntaxError("it is not a UTF-8 text file, so save it with the encoding UTF-8")
+        # The file is probably in UTF-16, as PowerShell's ">" writes it.
+        raise SyntaxError(f"{Path(path).name} is not a UTF-8 text file. Save it with the encoding UTF-8.")
     flags = __future__.annotations.compiler_flag
     code: CodeType = compile(source, path, "exec", flags, dont_inherit=True, optimize=0)
     return code
@@ -33,29 +36,58 @@ class StudentLoader(SourceFileLoader):
 
 
 class _OwnModules:
-    """An import hook for the modules in a student's folder, as ``NAME`` or as ``homework.NAME``."""
+    """An import hook for a student's own modules. It serves only the imports that the student's code causes.
 
-    def __init__(self, folder: Path) -> None:
+    A module is the student's own if it is in their folder, in one of their packages, or in a subfolder that
+    they have added to ``sys.path``. The modules in the folder are found as ``NAME`` or as ``homework.NAME``.
+
+    Attributes:
+        files: The paths of the submission, and of the student's modules that have been imported.
+    """
+
+    def __init__(self, file: Path, folder: Path) -> None:
+        self.files = {str(file)}
         self._folder = folder
+        self._path = sys.path.copy()
+        self._subfolders: list[str] = []
         self._found: dict[str, ModuleSpec] = {}
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: object = None
     ) -> ModuleSpec | None:
-        package = name.rpartition(".")[0]
-        spec = PathFinder.find_spec(name, path)
-        if spec is None and package in ("", "homework"):
-            spec = PathFinder.find_spec(name, [str(self._folder)])
-        elif package not in self._found and not (spec and spec.origin and self._is_own(Path(spec.origin))):
+        callers = traceback.walk_stack(sys._getframe())  # noqa: SLF001 (it is documented)
+        if not any(frame.f_code.co_filename in self.files for frame, _ in callers):
             return None
+        spec = self._own_spec(name, path)
         if spec is not None:
             self._found[name] = spec
             if isinstance(spec.loader, SourceFileLoader):
+                self.files.add(spec.loader.path)
                 spec.loader = StudentLoader(name, spec.loader.path)
         return spec
 
-    def _is_own(self, file: Path) -> bool:
-        return file.parent == self._folder or str(file.parent) in homework.__path__
+    def _own_spec(self, name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+        package = name.rpartition(".")[0]
+        usual = PathFinder.find_spec(name, path)
+        if package in self._found or (usual and usual.origin and Path(usual.origin).parent == self._folder):
+            return usual
+        if package == "homework" and not (usual and usual.submodule_search_locations):
+            # The student's file of another assignment comes before the project's starter file.
+            return PathFinder.find_spec(name, [str(self._folder)]) or usual
+        if package or name in PACKAGES:  # the student's folder may be the project's top folder
+            return None
+        self._note_subfolders()
+        own = PathFinder.find_spec(name, [*self._subfolders, str(self._folder)])
+        return own if usual is None or _location(usual) == _location(own) else None
+
+    def _note_subfolders(self) -> None:
+        added = [os.fspath(entry) for entry in sys.path if entry not in (*self._path, *self._subfolders)]
+        self._subfolders += [entry for entry in added if Path(entry).resolve().is_relative_to(self._folder)]
+
+    def restore_path(self) -> None:
+        """Undo the student's changes to ``sys.path``. This hook still finds the modules in the subfolders."""
+        self._note_subfolders()
+        sys.path[:] = self._path
 
     def remove(self) -> None:
         """Remove this hook, and forget the modules that it has supplied."""
@@ -69,6 +101,20 @@ class _OwnModules:
                     vars(sys.modules[package]).pop(attribute, None)
 
 
+def _location(spec: ModuleSpec | None) -> str | None:
+    """Return the file of a module, or the first folder of a package that has no ``__init__.py``."""
+    return spec and (spec.origin or next(iter(spec.submodule_search_locations or ()), None))
+
+
+def _hooks() -> list[_OwnModules]:
+    return [hook for hook in sys.meta_path if isinstance(hook, _OwnModules)]
+
+
+def loaded_files() -> set[str]:
+    """Return the paths of the latest submission, and of the student's modules that it has imported."""
+    return {file for hook in _hooks() for file in hook.files}
+
+
 def load_submission(file: Path, *, module_name: str = "answer", folder: Path | None = None) -> ModuleType:
     """Load a submission and its own modules afresh, so that two loads share no state.
 
@@ -80,18 +126,16 @@ def load_submission(file: Path, *, module_name: str = "answer", folder: Path | N
     Raises:
         SyntaxError: The file is not valid Python.
     """
-    for earlier in sys.meta_path.copy():
-        if isinstance(earlier, _OwnModules):
-            earlier.remove()
+    for earlier in _hooks():
+        earlier.remove()
     module = sys.modules[module_name] = ModuleType(module_name)  # where a dataclass looks for its names
-    module.__file__ = str(file)
+    module.__file__ = str(folder / file.name if folder else file)  # the student finds other files by it
     module.__package__ = "homework"
-    hook = _OwnModules(folder or file.resolve().parent)
+    # The hook remains until the next load, for imports inside the student's functions.
+    hook = _OwnModules(file, (folder or file.resolve().parent).resolve())
     sys.meta_path.insert(sys.meta_path.index(PathFinder), hook)
     try:
         StudentLoader(module_name, str(file)).exec_module(module)
     finally:
-        # The hook remains as the last resort, for imports inside the student's functions.
-        sys.meta_path.remove(hook)
-        sys.meta_path.append(hook)
+        hook.restore_path()
     return module
