@@ -116,8 +116,9 @@ def backup_step(
     Args:
         decision: The decision for the request, or None if there is no decision
             yet.
-        payload: The value, or None if ZooKeeper does not have the value any
-            more. In both cases the backup may already have a copy on its disk.
+        payload: The value, which may be empty, or None if ZooKeeper does not
+            have the value any more. In both cases the backup may already have
+            a copy on its disk.
 
     Returns:
         "acknowledge" to save the value on the backup's disk and then write an

@@ -88,7 +88,7 @@ class Register:
 
     def write(self, value: str) -> None:
         """Write ``value``, and return when the write is complete. No two
-        writes have the same value.
+        writes have the same value. A value can contain spaces and punctuation.
         """
         raise NotImplementedError
 

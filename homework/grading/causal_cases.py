@@ -10,6 +10,7 @@ from typing import TypeAlias
 
 from app._project.protocols import CAUSAL
 from homework.grading import Assignment, Mistake, Severity
+from homework.grading._edge_inputs import BOUNDARIES, separate
 
 _Vector: TypeAlias = tuple[int, ...]
 
@@ -57,6 +58,9 @@ def _generated_pairs() -> list[tuple[_Vector, _Vector]]:
         for steps in product((-1, 0, 1, 2), repeat=3):
             first = tuple(choose.choices(sizes, k=3))
             pairs.append((first, tuple(entry + step for entry, step in zip(first, steps, strict=True))))
+    for entry in BOUNDARIES:
+        lower, higher = (entry, entry, entry), (separate(entry), entry + 1, separate(entry))
+        pairs += [(lower, higher), (higher, lower)]
     return pairs
 
 
@@ -179,6 +183,26 @@ def _required(submission: ModuleType) -> Iterator[str]:
             got=repr(_union(read, written)),
         )
     yield from needless[:1]
+    yield from _edge_requirements(submission)
+
+
+def _edge_requirements(submission: ModuleType) -> Iterator[str]:
+    """Pass large entries, and texts that are equal to the student's literals without being those objects."""
+    chosen = tuple(map(separate, _GUARANTEES))
+    for entry, operation in product(BOUNDARIES, (separate("read"), separate("write"))):
+        read, written = (entry + 1, entry, 0), (entry, entry + 1, 0)
+        for guarantees in (chosen, *((name,) for name in chosen)):
+            got = submission.required(operation, read, written, guarantees)
+            expected = _requirement(operation, read, written, guarantees)
+            if not (_is_vector(got) and _includes(got, expected)):
+                yield Mistake(
+                    f"The {operation} does not require all writes that the guarantees need. Compare texts "
+                    "with ==, and entries as integers.",
+                    "nearly correct",
+                    call=f"required({operation!r}, {read}, {written}, {guarantees})",
+                    expected=repr(expected),
+                    got=repr(got),
+                )
 
 
 # The vector of a replica, and the vector and the origin of a write.

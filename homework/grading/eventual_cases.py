@@ -3,6 +3,7 @@
 import time
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import product
 from types import ModuleType
 from typing import Any
 
@@ -10,6 +11,7 @@ from app._old_names import OldNames
 from app._project.protocols import EVENTUAL
 from app.consistency.eventual import Copy
 from homework.grading import Assignment, Mistake, Severity
+from homework.grading._edge_inputs import BOUNDARIES, separate
 
 _MAX_CALLS = 60  # znode calls in one publish; a correct submission needs about ten
 _MAX_CONFLICTS = 200
@@ -66,14 +68,36 @@ def _newer(submission: ModuleType) -> Iterator[str]:
             "nearly correct",
         )
     elif newer(old, again := Copy(5, {"colour": "green"})) is again:
-        yield Mistake(
-            "The same write was offered twice, and newer returned the offered copy. The replica then "
-            "reports a change that did not happen.",
-            "wasteful",
-            call=f"newer({old}, {again})",
-            expected="the held copy",
-            got="the offered copy",
-        )
+        yield _needless_change(old, again)
+    yield from _edge_copies(newer)
+
+
+def _edge_copies(newer: Callable[[Copy, Copy], Any]) -> Iterator[str]:
+    """Offer copies with large versions, and copies whose values are equal although their versions differ."""
+    for zxid, colour in product((9, *BOUNDARIES), ("blue", "green")):
+        old, new = Copy(zxid, {"colour": "green"}), Copy(zxid + 1, {"colour": colour})
+        for held, offered in ((old, new), (new, old)):
+            if (got := newer(held, offered)) != new:
+                yield Mistake(
+                    "newer must return the copy with the greater version, whatever the values are.",
+                    "nearly correct",
+                    call=f"newer({held}, {offered})",
+                    expected=repr(new),
+                    got=repr(got),
+                )
+        if newer(new, again := Copy(separate(new.mzxid), {"colour": colour})) is again:
+            yield _needless_change(new, again)
+
+
+def _needless_change(held: Copy, offered: Copy) -> Mistake:
+    return Mistake(
+        "The same write was offered twice, and newer returned the offered copy. The replica then "
+        "reports a change that did not happen.",
+        "wasteful",
+        call=f"newer({held}, {offered})",
+        expected="the held copy",
+        got="the offered copy",
+    )
 
 
 class Znode:
@@ -154,6 +178,28 @@ def _publish(submission: ModuleType) -> Iterator[str]:
         )
     if quiet.value == wanted:
         yield from _races(submission.publish)
+        yield from _edge_configurations(submission.publish)
+
+
+def _edge_configurations(publish: Callable[[Znode, dict[str, Any]], Any]) -> Iterator[str]:
+    """Publish during a race, with versions and values that Python treats as false, and with large ones."""
+    before = {"colour": "green", "limit": 5, "debug": True, "retries": 0}
+    change = {"colour": "", "limit": 0, "debug": False}
+    wanted = {**before, "shape": "round", **change}
+    for version in (1, 0, *BOUNDARIES):
+        znode = Znode(dict(before), [{}, {"shape": "round"}])
+        znode.version = version
+        publish(znode, dict(change))
+        if znode.value != wanted:
+            yield Mistake(
+                "An update was lost (guarantee 3). The znode must end with both changes, whatever its "
+                "version and the values are. Python treats 0, '' and False as false.",
+                "nearly correct",
+                call=f"client A reads {before} with version {version}, client B publishes shape=round, "
+                f"then A writes {change}",
+                expected=f"the znode has {wanted}",
+                got=f"the znode has {znode.value}",
+            )
 
 
 def _races(publish: Callable[[Znode, dict[str, Any]], Any]) -> Iterator[str]:

@@ -2,17 +2,50 @@
 
 from collections.abc import Iterable, Iterator
 from functools import partial
+from itertools import product
 from types import ModuleType
 
 from app._project.protocols import PRIMARY_BACKUP
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Ack, Digest
 from homework.grading import Assignment, Mistake, Severity
+from homework.grading._edge_inputs import BOUNDARIES, separate
 
 BEFORE, NOW = Epoch(3, "ada", "a", "bob", "b"), Epoch(4, "bob", "b", "dave", "d")
 LONG_AGO = Epoch(1, "ada", "a", "carol", "c")
 ORDER, OTHER = Digest.of(b"order"), Digest.of(b"other")  # equally long
 VALID = Ack.by("bob", BEFORE, ORDER)
+# The name of each backup begins with the name of its primary, and the numbers are large.
+_LATE = Epoch(BOUNDARIES[-1], "worker-1", "a", "worker-10", "b")
+_LATER = Epoch(_LATE.number + 1, "worker-10", "b", "worker-100", "c")
+_ALONE = Epoch(_LATE.number + 1, "worker-10", "b")
+
+
+def _edge_acks(*epochs: Epoch) -> Iterator[tuple[Ack, Digest]]:
+    """Yield a valid ACK for each epoch with a backup, and ACKs that differ slightly from a valid one."""
+    for digest in (Digest.of(b""), Digest.of(bytes(1000))):
+        hashes = digest.sha256, f"0{digest.sha256[1:]}", f"{digest.sha256[:-1]}0"
+        authors, numbers = ("worker-1", "worker-10", "worker-100"), {epoch.number for epoch in epochs}
+        for author, number, sha256 in product(authors, sorted({*numbers, _LATER.number}), hashes):
+            ack = Ack(
+                author=separate(author),
+                epoch=separate(number),
+                size=separate(digest.size),
+                sha256=separate(sha256),
+            )
+            yield ack, digest
+
+
+def _why(ack: Ack, epochs: Iterable[Epoch], digest: Digest) -> str:
+    """Explain why an ACK is valid or invalid."""
+    epoch = next((epoch for epoch in epochs if epoch.number == ack.epoch), None)
+    if epoch is None:
+        return "The ACK is from another epoch, so it is invalid."
+    if ack.author != epoch.backup:
+        return f"{ack.author} is not the backup of the ACK's epoch, so the ACK is invalid."
+    if ack.sha256 != digest.sha256:
+        return "The ACK has a different hash, so it is invalid."
+    return "The ACK is valid, because its author, its epoch and its digest are equal to the expected ones."
 
 
 def _ack(submission: ModuleType) -> Iterator[str]:
@@ -49,6 +82,13 @@ def _ack(submission: ModuleType) -> Iterator[str]:
             "is_valid_ack rejected a valid ACK from the backup of this epoch for this value. No "
             "value could ever be committed."
         )
+    for epoch in (_LATE, _ALONE):
+        for ack, digest in _edge_acks(epoch):
+            got, expected = submission.is_valid_ack(ack, epoch, digest), _reference_ack(ack, epoch, digest)
+            if bool(got) != expected:
+                call = f"is_valid_ack({ack!r}, {epoch!r}, {digest!r})"
+                why = _why(ack, [epoch], digest)
+                yield Mistake(why, "nearly correct", call=call, expected=repr(expected), got=repr(got))
 
 
 def _takeover(submission: ModuleType) -> Iterator[str]:
@@ -79,6 +119,21 @@ def _takeover(submission: ModuleType) -> Iterator[str]:
                 f"{why} The decision must be {wanted!r}, not {returned!r}.",
                 "failed" if ack is None or ack.epoch == NOW.number else "nearly correct",
             )
+    yield from _edge_takeovers(submission)
+
+
+def _edge_takeovers(submission: ModuleType) -> Iterator[str]:
+    for epochs in ((_LATE, _LATER), (_LATE, _ALONE)):
+        for ack, digest in _edge_acks(*epochs):
+            got = submission.takeover_decision(ack, epochs, digest)
+            if got != (wanted := _reference_takeover(ack, epochs, digest)):
+                yield Mistake(
+                    f"{_why(ack, epochs, digest)} The decision must be {wanted!r}, not {got!r}.",
+                    "nearly correct",
+                    call=f"takeover_decision({ack!r}, {epochs!r}, {digest!r})",
+                    expected=repr(wanted),
+                    got=repr(got),
+                )
 
 
 def _backup(submission: ModuleType) -> Iterator[str]:
@@ -119,6 +174,17 @@ def _backup(submission: ModuleType) -> Iterator[str]:
                 expected=repr(wanted),
                 got=repr(returned),
             )
+    yield from _edge_steps(submission)
+
+
+def _edge_steps(submission: ModuleType) -> Iterator[str]:
+    for decision, payload in product((None, separate("committed"), separate("aborted")), (b"order", b"")):
+        got, wanted = submission.backup_step(decision, payload), _reference_backup(decision, payload)
+        if got != wanted and (wanted, got) != ("copy", "acknowledge"):  # that is only wasteful
+            call = f"backup_step({decision!r}, {payload!r})"
+            why = "Compare texts with ==, not with `is`." if payload else "An empty value is a value too."
+            message = f"{call} returned {got!r}. {why}"
+            yield Mistake(message, "nearly correct", call=call, expected=repr(wanted), got=repr(got))
 
 
 def _reference_ack(ack: Ack, epoch: Epoch, digest: Digest) -> bool:

@@ -3,17 +3,28 @@
 import random
 from collections.abc import Iterator, Sequence
 from functools import cache, partial
+from itertools import cycle
 from types import ModuleType
 
 from app._project.protocols import QUORUM
 from app.consistency.engine.versions import UNWRITTEN, Version, Versioned
 from homework.grading import Assignment, Mistake, Severity
+from homework.grading._edge_inputs import BOUNDARIES, separate
 
 OLD, NEW = Versioned(Version(2, "k"), b"green"), Versioned(Version(3, "c"), b"blue")
 # Two writers have chosen the same counter.
 ADAS, BOBS = Versioned(Version(4, "ada's"), b"red"), Versioned(Version(4, "bob's"), b"black")
 ADAS_BLACK = Versioned(ADAS.version, BOBS.value)
 LATE = Versioned(Version(1 << 61, "k"), b"")  # later than any clock
+_LONG_ID = "0123456789abcdef" * 3
+# The ids of two writes. They differ in one place, or only in the order of their characters.
+_SIMILAR_IDS = (
+    ("0a0", "0a1"),
+    ("0a1", "1a0"),
+    (f"0{_LONG_ID}", f"1{_LONG_ID}"),
+    (f"{_LONG_ID}0", f"{_LONG_ID}1"),
+    (f"{_LONG_ID}0{_LONG_ID}", f"{_LONG_ID}1{_LONG_ID}"),
+)
 
 
 def _version(version: Version) -> str:
@@ -47,7 +58,18 @@ def _generated_answers() -> list[list[Versioned]]:
             inputs.append([new] * (size - 1) + [old])
         # Only one replica has the newest version, in each position.
         inputs += [[OLD] * at + [NEW] + [OLD] * (size - at - 1) for at in range(size)]
-    return inputs
+    pairs = [(Version(counter, "b"), Version(counter + 1, "a")) for counter in BOUNDARIES]
+    pairs += [(Version(1000, lower), Version(1000, higher)) for lower, higher in _SIMILAR_IDS]
+    pairs.append((Version(4, "ab"), Version(4, "b")))  # the longer id is the smaller one
+    for lower, higher in pairs:
+        old, new = Versioned(lower, b"green"), Versioned(higher, b"blue")
+        inputs += [[old, new, new], [new, new, old]]
+    return [[_received(answer) for answer in answers] for answers in inputs]
+
+
+def _received(answer: Versioned) -> Versioned:
+    """Two replicas that hold the same write send equal replies, but not the same object."""
+    return Versioned(Version(separate(answer.version.counter), separate(answer.version.writer)), answer.value)
 
 
 def _greatest(answers: Sequence[Versioned]) -> Versioned:
@@ -135,17 +157,18 @@ def _next_version(submission: ModuleType) -> Iterator[str]:
             expected=f"a Version with a counter above {LATE.version.counter}",
             got=repr(mine),
         )
-    for answers, newest, _ in _generated_cases():
+    for (answers, newest, _), ids in zip(_generated_cases(), cycle(_SIMILAR_IDS)):
         greatest = newest.version
-        mine, other = (submission.next_version(list(answers), write_id) for write_id in ("0a0", "0a1"))
+        mine, other = (submission.next_version(list(answers), write_id) for write_id in ids)
         if isinstance(mine, Version) and mine > greatest and mine != other:
             continue
-        mistake = partial(Mistake, severity="nearly correct", call=f"next_version({_values(answers)}, '0a0')")
+        call = f"next_version({_values(answers)}, {ids[0]!r})"
+        mistake = partial(Mistake, severity="nearly correct", call=call)
         if not isinstance(mine, Version) or mine <= greatest:
             message = "The new version is not greater than every version in the replies."
             yield mistake(message, expected=f"a Version above {_version(greatest)}", got=repr(mine))
         else:
-            message = "Two writes with the ids '0a0' and '0a1' get the same version."
+            message = f"Two writes with the ids {ids[0]!r} and {ids[1]!r} get the same version."
             yield mistake(message, expected="a different version for each id", got=f"{mine!r} for both")
 
 

@@ -1,5 +1,6 @@
 """This module holds the test cases of the assignment ``register``, and counts a submission's round trips."""
 
+import string
 import sys
 import time
 from collections.abc import Callable, Collection, Iterator
@@ -22,6 +23,8 @@ _MAX_ROUND_TRIPS = 30  # round trips in one operation before it counts as timed 
 REFERENCE_ROUND_TRIPS = {"write": 2, "read": 1}
 _NO_RESULT = (InDoubt, Refused)
 _EITHER_ERROR = "raises Refused or InDoubt"
+_MANY_WRITES = 102  # a thousand would take too long for a correct protocol that keeps every value
+_PUNCTUATED = f" a{string.punctuation} b "
 _CLOCKS = [f"{name}{unit}" for name in ("time", "monotonic", "perf_counter") for unit in ("", "_ns")]
 
 
@@ -86,7 +89,15 @@ def _register(submission: ModuleType) -> Iterator[str]:
     yield from _one_after_the_other(
         submission, _slow_clocks, "Bob's clock is behind Ada's clock, so clocks cannot order the writes."
     )
-    for edge_case in (_incomplete, _most_are_down, _of_seven, _others_are_up):
+    for edge_case in (
+        _incomplete,
+        _most_are_down,
+        _of_seven,
+        _others_are_up,
+        _other_counts,
+        _many_writes,
+        _punctuation,
+    ):
         for mistake in edge_case(submission):
             mistake.severity = "nearly correct"
             yield mistake
@@ -321,6 +332,56 @@ def _others_are_up(submission: ModuleType) -> Iterator[Mistake]:
             "(guarantee 2)."
         )
         yield _mistake(f"write('green'): {scenario}", "returns", ended, message)
+
+
+def _other_counts(submission: ModuleType) -> Iterator[Mistake]:
+    """Write to the first replicas and read from the last: a majority of them, or exactly half."""
+    for count, up in ((3, 2), (4, 3), (6, 4), (4, 2), (6, 3)):
+        replicas, ada, bob = _two_clients(submission, count)
+        replicas.only(*range(1, up + 1))
+        written = _outcome(ada.write, "green")
+        replicas.only(*range(count, count - up, -1))
+        found = _outcome(bob.read)
+        scenario = f"{count} replicas, 1 to {up} up: write('green'); {count - up + 1} to {count} up: read()"
+        if 2 * up > count and found != "green":
+            message = f"Any {up} of {count} replicas are a majority, but Bob did not read Ada's 'green'."
+            yield _mistake(scenario, "returns 'green'", found, message)
+        elif written not in _NO_RESULT and found not in ("green", *_NO_RESULT):
+            message = (
+                "Ada wrote to one half of the replicas, and Bob missed her value in the other half. A "
+                "majority is more than half."
+            )
+            yield _mistake(scenario, f"the write or the read {_EITHER_ERROR}", found, message)
+
+
+def _many_writes(submission: ModuleType) -> Iterator[Mistake]:
+    """Each read sees the two latest writes, so it must order their numbers, which gain two digits."""
+    replicas, ada, bob = _two_clients(submission, 3)
+    for number in range(1, _MANY_WRITES + 1):
+        replicas.only(*((1, 2), (2, 3))[number % 2])
+        _outcome(ada.write, value := f"value{number}")
+        replicas.only(1, 3)
+        if (found := _outcome(bob.read)) != value:
+            scenario = f"three replicas: {number} writes, in turn to 2, 3 and to 1, 2; 1, 3 up: read()"
+            message = (
+                f"After {number} writes, a read did not return the last value. Do you compare numbers as "
+                "texts? As a text, '10' is smaller than '9'."
+            )
+            yield _mistake(scenario, f"returns {value!r}", found, message)
+            return
+
+
+def _punctuation(submission: ModuleType) -> Iterator[Mistake]:
+    _, ada, bob = _two_clients(submission)
+    scenario = f"all replicas up: write({_PUNCTUATED!r}), then read()"
+    message = "A value may contain any character that your protocol uses as a separator."
+    try:
+        _outcome(ada.write, _PUNCTUATED)
+        found = _outcome(bob.read)
+    except Exception as error:  # noqa: BLE001 (a parser that raises must not cost more than one that truncates)
+        found = type(error)
+    if found != _PUNCTUATED:
+        yield _mistake(scenario, f"returns {_PUNCTUATED!r}", found, message)
 
 
 FUNCTIONS = (_register,)  # the protocol is graded as a whole

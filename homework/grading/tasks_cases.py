@@ -3,12 +3,16 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import product
 from types import ModuleType
 from typing import Any
 
 from homework.grading import Assignment, Mistake, Severity
+from homework.grading._edge_inputs import BOUNDARIES, separate
 
 ADA, BOB = 1001, 1002  # the session ids of two workers
+# A real session id has 64 bits, and can be negative. These differ from the first in one bit, or in the sign.
+_SESSIONS = (1 << 56, (1 << 56) + 1, 3 << 56, -(1 << 56))
 
 
 @dataclass(slots=True)
@@ -115,18 +119,35 @@ def _is_free(submission: ModuleType) -> Iterator[str]:
                 expected=repr(wanted),
                 got=repr(returned),
             )
+    for version, owner in product((1, *BOUNDARIES), (None, *_SESSIONS)):
+        task, session = Task(version, owner), separate(_SESSIONS[0])
+        wanted = _reference_is_free(task, session)
+        if bool(returned := submission.is_free(task, session)) != wanted:
+            yield Mistake(
+                f"is_free returned {returned!r}. A task without a result is free unless another session "
+                "holds its lock, however often the task has been claimed.",
+                "nearly correct",
+                call=f"is_free({task}, {session})",
+                expected=repr(wanted),
+                got=repr(returned),
+            )
 
 
 def _claim(submission: ModuleType) -> Iterator[str]:
-    # Each pair is the task as ada reads it, and the task after bob has claimed it first.
-    for task, raced in ((Task(4), Task(5, has_result=True)), (Task(7, ADA), Task(8, BOB))):
+    # Each case has the task as ada reads it, and the task after bob has claimed it first.
+    cases: list[tuple[Task, Task, Severity]] = [
+        (Task(4), Task(5, has_result=True), "failed"),
+        (Task(7, ADA), Task(8, BOB), "nearly correct"),
+    ]
+    cases += [(Task(version), Task(version + 1), "nearly correct") for version in (0, *BOUNDARIES)]
+    cases += [(Task(version, ADA), Task(version + 1, BOB), "nearly correct") for version in (1, *BOUNDARIES)]
+    for task, raced, severity in cases:
         claim, late = Transaction(task, ADA), Transaction(raced, ADA)
         token = submission.claim(replace(task), claim)
         submission.claim(replace(task), late)
         scenario = (
             f"A worker claims {'a task that it has already locked' if task.owner else 'an unlocked task'}"
         )
-        severity: Severity = "nearly correct" if task.owner == ADA else "failed"
         call = f"claim({task}, transaction)"
         mistake = partial(Mistake, call=call, expected=repr(Task(task.version + 1, ADA)), got=claim.outcome())
         if claim.refused:
@@ -161,27 +182,36 @@ def _claim(submission: ModuleType) -> Iterator[str]:
 
 
 def _store(submission: ModuleType) -> Iterator[str]:
-    own, fenced = Transaction(Task(5, ADA), ADA), Transaction(Task(5, BOB), ADA)
-    submission.store(5, own)
-    submission.store(4, fenced)
-    call = f"store(5, transaction) on {Task(5, ADA)}"
-    mistake = partial(Mistake, call=call, expected=repr(Task(5, has_result=True)), got=own.outcome())
+    yield from _store_with(submission, 5, "failed")
+    for token in (2, *BOUNDARIES):
+        yield from _store_with(submission, token, "nearly correct")
+
+
+def _store_with(submission: ModuleType, token: int, severity: Severity) -> Iterator[str]:
+    """Store a result with the latest token, and with the token before it."""
+    own, fenced = Transaction(Task(token, ADA), ADA), Transaction(Task(token, BOB), ADA)
+    submission.store(token, own)
+    submission.store(token - 1, fenced)
+    call = f"store({token}, transaction) on {Task(token, ADA)}"
+    mistake = partial(Mistake, call=call, expected=repr(Task(token, has_result=True)), got=own.outcome())
     if own.refused:
         yield mistake(
-            "The worker's claim (token 5) is the latest one, but its transaction fails at "
-            f"{own.refused}. The result is lost."
+            f"The worker's claim (token {token}) is the latest one, but its transaction fails at "
+            f"{own.refused}. The result is lost.",
+            severity,
         )
     elif not own.task.has_result:
-        yield mistake("store does not create the result.")
+        yield mistake("store does not create the result.", severity)
     elif not fenced.refused:
         yield Mistake(
-            "A worker with token 4 paused, and another worker claimed the task with token 5. The "
-            "first worker's late result was accepted (guarantee 1).",
-            call=f"store(4, transaction) on {Task(5, BOB)}",
+            f"A worker with token {token - 1} paused, and another worker claimed the task with token "
+            f"{token}. The first worker's late result was accepted (guarantee 1).",
+            severity,
+            call=f"store({token - 1}, transaction) on {Task(token, BOB)}",
             expected="a refused transaction",
             got=fenced.outcome(),
         )
-    elif own.task.version != 5:
+    elif own.task.version != token:
         yield mistake(
             "store increases the task's version, so the task seems to have been claimed again.",
             "nearly correct",
