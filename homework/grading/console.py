@@ -32,7 +32,7 @@ def report(
     for index, result in enumerate(results):
         step = result.steps[index]
         outcome = "FAILED" if step.status == "failed" else "passed"
-        print(f"{outcome}, {step.points} of {step.max_points} points")
+        print(with_points(outcome, step.points, step.max_points))
         for line in _function_lines(result) if step.name == "cases" else _run_lines(result, index):
             print(f"  {line}")
         has_mistake = any(function.status in ("failed", "nearly correct") for function in result.functions)
@@ -51,6 +51,21 @@ def report(
     is_complete = result.score == result.max_score
     print(f"SCORE {result.score} of {result.max_score}{': all steps passed' if is_complete else ''}")
     return 0 if is_complete else 1
+
+
+def with_points(status: str, points: float, max_points: float, number_format: str = "") -> str:
+    """Return a status followed by its points. The status "passed" is left out if points were lost.
+
+    A step or a function can pass its own tests, and still lose points because of another step.
+
+    Args:
+        status: The outcome of a step or a function.
+        points: The points that it has earned.
+        max_points: The points that it is worth.
+        number_format: The format of the two numbers, such as ".1f".
+    """
+    text = f"{points:{number_format}} of {max_points:{number_format}} points"
+    return text if status == "passed" and points < max_points else f"{status}, {text}"
 
 
 def _function_lines(result: Result) -> Iterator[str]:

@@ -28,11 +28,13 @@ def needs_write_back(answers, w): return sum(one is newest(answers) for one in a
 """,
     "eventual": """
 # versions are compared with is -> wasteful
-def newer(held, offered): return held if offered.mzxid is held.mzxid or offered.mzxid < held.mzxid else offered
+def newer(held, offered):
+    return held if offered.mzxid is held.mzxid or offered.mzxid < held.mzxid else offered
 # six digits -> nearly correct
 def newer(held, offered): return max(held, offered, key=lambda copy: f"{copy.mzxid:06d}")
 # an equal value is no news -> nearly correct
-def newer(held, offered): return offered if offered.mzxid > held.mzxid and offered.value != held.value else held
+def newer(held, offered):
+    return offered if offered.mzxid > held.mzxid and offered.value != held.value else held
 # version 0 is no version -> nearly correct
 def publish(znode, change):
     while True:

@@ -1,10 +1,16 @@
 """These tests check the points that the rubric gives, and the result's JSON form."""
 
+import re
+
 import pytest
 
 from homework.grading.case_runner import check_functions
+from homework.grading.console import report
 from homework.grading.result import FunctionResult, Result
 from homework.grading.rubric import Run, scored
+from homework.instructor.batch_grading import Outcome
+from homework.instructor.grade_export import feedback_files
+from homework.instructor.submissions import Task
 from tests.homework import ANSWERS, handed_in, quorum_answers
 
 REFERENCE = "import app.consistency.quorum as reference\n"
@@ -45,6 +51,25 @@ def test_a_wasteful_function_loses_only_points_of_the_test_cases(tmp_path):
 def test_a_step_names_the_functions_in_whose_place_the_reference_ran(tmp_path):
     result = result_of("def adopts(held, offered): return False", tmp_path, [Run()])
     assert [step.replaced for step in result.steps] == [(), ("adopts",), ()]
+
+
+@pytest.mark.parametrize(
+    ("changes", "runs"),
+    [
+        ("", [Run("a stale read", is_violation=True, functions=("adopts",)), Run()]),
+        ("", [Run(), Run("a stale read", is_violation=True, functions=("adopts",))]),
+        ("def adopts(held, offered): return False", PASSING),
+        ("def needs_write_back(answers, w): return True", PASSING),
+    ],
+    ids=["simulation", "demo", "replaced", "skips the decision"],
+)
+def test_feedback_says_passed_only_beside_full_points(changes, runs, tmp_path, capsys):
+    result = result_of(changes, tmp_path, runs)
+    report([result] * len(result.steps), str)
+    (file,) = feedback_files([Outcome(Task("student", "quorum"), result)]).values()
+    rows = re.findall(r"(passed, )?([\d.]+) of ([\d.]+) points", capsys.readouterr().out + file)
+    assert {points == most for passed, points, most in rows if passed} == {True}
+    assert len(rows) == 2 * len(result.steps) + len(result.functions)
 
 
 def test_waste_does_not_hide_an_unsafe_case(tmp_path):

@@ -147,10 +147,7 @@ def check_updates(log: ConfigLog, asked: RequestedWrites) -> Iterator[Verdict]:
         if stored.data in asked.invalid_writes or (stored.before is None and _object(stored.data) == INITIAL):
             continue
         if change not in asked.changes:
-            yield violated(
-                f"zxid {stored.zxid} replaces {_shown(stored.before)} with {_shown(stored.data)}: "
-                "the difference is not exactly one requested change"
-            )
+            yield violated(_describe_wrong_write(stored, asked))
             continue
         before, published[change] = published.get(change), stored
         if before and (before.era == stored.era or (change, before.zxid) not in log.gone):
@@ -161,6 +158,18 @@ def check_updates(log: ConfigLog, asked: RequestedWrites) -> Iterator[Verdict]:
     for change, outcome in asked.changes.items():
         if isinstance(outcome, int) and (change, outcome) not in happened:
             yield violated(f"{change} was acknowledged with zxid {outcome}, which did not write that change")
+
+
+def _describe_wrong_write(stored: ConfigWrite, asked: RequestedWrites) -> str:
+    """Explain a write that is not the previous value plus one requested change."""
+    write = f"a write replaced {_shown(stored.before)} with {_shown(stored.data)}"
+    before, after = _object(stored.before) or {}, _object(stored.data) or {}
+    requested = list(asked.changes)  # from the oldest request to the newest
+    for key, value in before.items():
+        newer = requested[requested.index((key, value)) :] if (key, value) in requested else []
+        if newer and (key, after.get(key)) not in newer:
+            return f"the update {key}={value} was lost: {write}"
+    return f"{write}, but no client asked for this change"
 
 
 def check_replicas(log: ConfigLog, seen: Mapping[str, ReplicaObservations]) -> Iterator[Verdict]:

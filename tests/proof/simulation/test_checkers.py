@@ -116,6 +116,22 @@ def test_response_with_a_wrong_or_unknown_job_id_is_a_violation():
     ]
 
 
+@pytest.mark.parametrize(
+    ("after", "is_lost"),
+    [
+        (b'{"y": 3}', True),
+        (b'{"x": 1, "y": 3}', True),
+        (b'{"x": 2, "y": 9}', False),
+        (b'{"x": 4, "y": 3}', False),
+    ],
+    ids=["removed", "overwritten", "never requested", "two changes"],
+)
+def test_a_wrong_configuration_write_names_the_update_that_it_loses(after, is_lost):
+    asked = RequestedWrites(dict.fromkeys([("x", 1), ("x", 2), ("y", 3), ("x", 4)], "unknown"))
+    (found,) = check_updates(ConfigLog([ConfigWrite(0, 1, b'{"x": 2}', after)]), asked)
+    assert ("x=2 was lost" in found.sentence) == is_lost
+
+
 def test_configuration_write_makes_one_change_and_restores_no_old_value():
     first, second = b'{"x": 1}', b'{"x": 2}'
     writes = [
