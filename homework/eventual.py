@@ -20,9 +20,8 @@ simulation with faults, and then the demo. All three steps run without real
 servers. Each function earns its points separately, and the grader explains
 each failure.
 
-Before you start, read docs/protocols/eventual.md. That page links to the
-reference solution, so follow its links to the code only after you have written
-your own solution.
+Before you start, read docs/protocols/eventual.md. The script
+demo_easy_eventual.py is a worked example.
 
 To grade your solution, run `make homework OPTIONS=eventual` as often as you
 like.

@@ -29,9 +29,8 @@ They must work for any number of replies. They use two types:
 - `Versioned(version, value)` is the reply of one replica. It has a `Version`
   and a value of type `bytes`.
 
-Before you start, read docs/protocols/quorum.md. That page links to the
-reference solution, so follow its links to the code only after you have written
-your own solution.
+Before you start, read docs/protocols/quorum.md. The script demo_hard_quorum.py
+is a worked example.
 
 To grade your solution, run `make homework OPTIONS=quorum` as often as you
 like.

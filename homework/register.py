@@ -23,6 +23,7 @@ The grader also reports how many round trips your protocol needs, compared with
 the reference solution. The number of round trips does not affect your score.
 
 For a naive version to start from, and for hints, see docs/guides/homework.md.
+The script demo_hard_quorum.py is a worked example.
 
 To grade your solution, run `make homework OPTIONS=register` as often as you
 like.

@@ -7,14 +7,14 @@ import pytest
 from app._project.protocols import PROTOCOLS
 from homework.grading.case_runner import check_functions, function_names
 from homework.grading.isolated_run import ASSIGNMENTS
-from homework.grading.submission import reference_functions
+from homework.grading.submission import load_assignment, reference_functions
 from homework.instructor.grade_export import similarity_lines
 from homework.instructor.submissions import Task
 from tests.commands import ROOT
 from tests.homework import ANSWERS, handed_in
 
 WITH_FUNCTIONS = [name for name in ASSIGNMENTS if name != "register"]
-WITH_SCRIPTS = [name for name, protocol in PROTOCOLS.items() if protocol.script]
+PRACTICE = ("eventual", "quorum", "register")
 
 
 def statuses(name, answer, folder):
@@ -52,15 +52,20 @@ def test_the_code_of_a_demo_earns_no_points(statement, status, tmp_path):
 
 
 @pytest.mark.parametrize("name", WITH_FUNCTIONS)
-def test_a_copy_of_the_graders_own_solution_is_reported(name, tmp_path):
+def test_a_copy_of_the_graders_own_solution_is_reported_except_in_practice(name, tmp_path):
     copy = "\n".join(map(getsource, reference_functions(name).values()))
-    assert reported(name, copy, tmp_path) == ["similar to the reference solution"]
+    assert reported(name, copy, tmp_path) == ["similar to the reference solution"] * (name not in PRACTICE)
 
 
-@pytest.mark.parametrize("name", WITH_SCRIPTS)
-def test_a_copy_of_the_script_is_reported(name, tmp_path):
-    copy = (ROOT / PROTOCOLS[name].script).read_text("utf-8")
-    assert reported(name, copy, tmp_path) == ["similar to the reference solution"]
+@pytest.mark.parametrize("name", [*PRACTICE, "pair"])
+def test_a_copy_of_the_script_is_reported_except_in_practice(name, tmp_path):
+    copy = (ROOT / PROTOCOLS[load_assignment(name).world].script).read_text("utf-8")
+    assert reported(name, copy, tmp_path) == ["similar to the reference solution"] * (name not in PRACTICE)
+
+
+def test_two_students_who_follow_the_worked_example_are_not_reported():
+    files = {"register.py": ROOT / "demo_hard_quorum.py"}
+    assert list(similarity_lines([Task(student, "register", files=files) for student in "ab"])) == []
 
 
 # The recorded solution of tasks is the reference, word for word.

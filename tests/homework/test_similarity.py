@@ -42,11 +42,14 @@ def test_a_template_with_other_docstrings_is_not_taken_for_copying(name):
 
 
 def test_a_copy_of_the_reference_is_reported(tmp_path):
-    Path(tmp_path, "own.py").write_text(ANSWERS["pair"].RIGHT, encoding="utf-8")
-    files = {"student_a": ROOT / "app" / "consistency" / "quorum.py", "student_b": tmp_path / "own.py"}
-    tasks = [Task(student, "quorum", files={"quorum.py": file}) for student, file in files.items()]
+    Path(tmp_path, "own.py").write_text(ANSWERS["quorum"].RIGHT, encoding="utf-8")
+    files = {
+        "student_a": ROOT / "app" / "consistency" / "primary_backup.py",
+        "student_b": tmp_path / "own.py",
+    }
+    tasks = [Task(student, "pair", files={"pair.py": file}) for student, file in files.items()]
     (line,) = similarity_lines(tasks)
-    assert line.endswith(": student_a, quorum, 100 %")
+    assert line.endswith(": student_a, pair, 100 %")
 
 
 def report(folder, submissions, assignment):
