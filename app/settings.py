@@ -19,7 +19,7 @@ ALL_INTERFACES = "::"  # all addresses of this machine, both IPv4 and IPv6 where
 # The name of ZooKeeper's client service in the manifests, as in the lecture notes.
 DEFAULT_ZK_HOSTS = "zookeeper:2181"
 
-DEFAULT_PORT = 5000  # the service in the lecture notes routes to this port
+DEFAULT_PORT = 5000  # master-service routes to this port
 # Long enough for a busy laptop, short enough that a class sees a dead master replaced within ten seconds.
 DEFAULT_SESSION_TIMEOUT_S = 6.0
 DEFAULT_MAX_UPLOAD_MIB = 256  # a photo takes a few MiB; the largest picture that a job accepts, about 200

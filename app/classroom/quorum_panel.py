@@ -1,4 +1,4 @@
-"""This module implements the quorum panel, which runs the full protocol and the naive version side by side.
+"""This module implements the quorum panel, which runs the correct and the naive version side by side.
 
 Each protocol has its own replicas, and both suffer the same faults. Users can change W and R. Every
 operation is recorded and checked.
@@ -40,7 +40,7 @@ MAX_CLIENTS = 8
 _THINK_S = (0.5, 1.5)
 _ENDLESS = 10**9
 _WRITE_FRACTION = 0.4  # the fraction of operations that are writes
-# The full protocol's timeout during faults. It is short because a partitioned replica rarely responds.
+# The correct protocol's timeout during faults. It is short because a partitioned replica rarely responds.
 _TIMEOUT_UNDER_FAULTS_S = 2.0
 # The delay from an operation to its verdict, so that several operations are checked together.
 _CHECK_DELAY_S = 0.5
@@ -48,9 +48,9 @@ _CHECK_DELAY_S = 0.5
 _STRAGGLERS_S = 1.2
 # Old objects are deleted after this delay, so that the operations of the previous round can finish.
 _LATE_S = 5.0
-_TITLES = {"full": "The full version", "notes": "The naive version"}
+_TITLES = {"full": "The correct version", "notes": "The naive version"}
 _ROWS = {
-    "full": ("Full version", "the writer picks v"),
+    "full": ("Correct version", "the writer picks v"),
     "notes": ("Naive version", "replicas count v"),
 }
 _ALL_REPLICAS = frozenset(range(1, N + 1))

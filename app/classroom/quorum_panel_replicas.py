@@ -92,7 +92,7 @@ class ReplicaLinks:
 
 
 class ReplicaView(PacedWatcher):
-    """Watches the replicas of both registers: that of the full protocol and that of the naive version.
+    """Watches the replicas of both registers: that of the correct protocol and that of the naive version.
 
     Args:
         client: The ZooKeeper client.

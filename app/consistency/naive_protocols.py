@@ -1,27 +1,30 @@
-"""This module contains the naive versions of the three protocols that are listed in the course notes.
+"""This module contains the naive versions of three protocols, based on the listings in the course's notes.
 
-They are deliberately flawed counterexamples. Do not build on them.
+They show what concurrent clients and faults do to a simple protocol. Do not build on them.
 
-Each class makes the same decisions as its listing, but reaches ZooKeeper through the same clients and
-connections as the full protocol. A violation is therefore caused by those decisions and by nothing else.
+Each class reaches ZooKeeper through the same clients and connections as the correct protocol. A violation is
+therefore caused by the class's decisions and by nothing else.
 
 The code differs from the listings in these ways:
 
+- In the listing, one master sets a whole, constant configuration, and all workers converge on it. That is
+  right for one master. This code adds a read before the set, and lets several publishers run. The replicas
+  still converge, but an update can be lost.
 - The listing calls ``eval`` on the configuration. This code parses JSON, because ``eval`` would run
   whatever is written to the znode, in every pod.
 - The listing polls for the ACK every half second, for 10 seconds. This code uses a watch and a
   configurable timeout, to keep the demos short.
 - After the timeout, the listing raises an exception that says "Transaction Volatile!". This code raises
-  ``Refused`` with that message. The violation rests on this reading: a client takes the exception for a
-  definite failure.
-- In the listing, a replica is a znode that never fails. Here it is served only while its host is alive,
-  because there would be nothing to learn without failures.
-- The listing reads and sets one replica after the other. This code reads them concurrently, so dead
-  replicas cost one timeout and not five.
-- With fewer than W acknowledgements, the listing says "rollback logic required here". This code restores
-  the old values, to show what a rollback does.
-- The listing returns False or None on failure. This code raises ``Refused``, because the checker needs to
-  know the outcome.
+  ``Refused`` with that message. Neither deletes the record. The violation rests on this reading: a client
+  takes the exception for a definite failure.
+- In the listing, a replica is a znode, and fails when a request for it fails. Here it is served only while
+  its host is alive, so that the death of a worker makes a replica fail.
+- The listing reads and sets each replica in a green thread of its own. This code reads all replicas
+  concurrently, and then sets those that have responded.
+- With fewer than W acknowledgements, the listing leaves a rollback to the reader. This code restores the old
+  values, to show what a rollback does.
+- Without a quorum, the listing's write returns False, and its read raises an exception. This code raises
+  ``Refused`` in both cases, because the checker needs to know the outcome.
 """
 
 import logging
@@ -211,7 +214,7 @@ class NotesRegister(Register):
         return greatest
 
     def _roll_back(self, before: Mapping[int, bytes]) -> None:
-        """Restore the old values, as a naive reading of the notes' "rollback logic required here".
+        """Restore the old values. This is the simplest form of the rollback that the listing leaves open.
 
         A rollback is one more write that races with the others. A reader may have returned the new value
         already, a replica may have died in the meantime, and the rollback may overwrite another writer's

@@ -56,8 +56,10 @@ def run_tour(demo: str, script: dict[str, Any]) -> NoReturn:
         demo: "easy", "medium" or "hard".
         script: The script's globals. The quorum tour takes N, W and R from them.
     """
+    from app.demo._script_notice import STARTING_SCRIPT
     from app.demo.demo_run import exit_process  # a script that is only imported does not need the harness
 
+    STARTING_SCRIPT.set(sys.argv[0])
     tour = import_module(f"app.demo._tours.{demo}")
     _take_sizes(tour, script)
     exit_process(tour.main())

@@ -26,6 +26,7 @@ from rich.text import Text
 from app._old_names import OldNames, old_name_of, split_into
 from app.checker.verdict import Verdict
 from app.command_hints import command_hint, is_clone, python_command
+from app.demo._script_notice import STARTING_SCRIPT, script_notice
 from app.errors import BadSettingError
 from app.lesson.questions import LETTERS, explain_answers, question_for
 from app.os_support import discard_pending_input
@@ -39,7 +40,7 @@ _STYLE = {"held": "bold green", "violated": "bold red", "in doubt": "bold yellow
 # These lines must not begin with NOTES or VERDICT, because programs search for those words.
 _RESULT_LEGEND = (
     "The NOTES line is about the naive version, where a violation is expected.",
-    'The VERDICT line is about the full version. "held" means no violation.',
+    'The VERDICT line is about the correct version. "held" means no violation.',
 )
 
 
@@ -67,6 +68,7 @@ class Story:
         self._step = step and not silent
         self._simulated = simulated
         self._first_line = ""
+        self._script_notice: list[str] = []
         self._look: str | None = None
         self._why: list[str] = []
         self._width = WIDTH
@@ -84,8 +86,11 @@ class Story:
     def begin_tour(self, source: str) -> None:
         """Let the first line name ``source``, the file with the protocol that the tour runs.
 
-        The line waits for further output, so that a tour that cannot start prints only its error.
+        The line waits for further output, so that a tour that cannot start prints only its error. If a
+        script has started the tour, the lines above the results also say how to run the script's own code.
         """
+        if (script := STARTING_SCRIPT.get()) is not None:
+            self._script_notice = script_notice(script)
         self._first_line = f"tour: this runs {source}, not the script's own code."
 
     def begin(self) -> None:
@@ -293,12 +298,18 @@ class Story:
             self._print("")
             for line in _RESULT_LEGEND:
                 self._fitted(line)
-            self._print("")
             if notes.outcome == "violated":
                 headline, _ = split_verdict(notes)
                 lines.append((f"NOTES violated: {headline}", _STYLE["violated"]))
             else:
                 lines.append(("NOTES not caught this time", ""))
+        if notes is not None or self._script_notice:
+            self._print("")
+        for line in self._script_notice:
+            if line.startswith(" "):
+                self.command(line.lstrip())
+            else:
+                self._fitted(line, "yellow")
         lines.append((f"VERDICT {verdict.outcome}: {verdict.sentence}{where}", _STYLE[verdict.outcome]))
         for line, style in lines:
             if self._out.isatty():

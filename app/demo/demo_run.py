@@ -200,7 +200,7 @@ def _begin_story(options: Options, source: str | None) -> Story:
     story = Story(
         out, silent=options.json, color=options.color, step=options.step, simulated=options.simulated
     )
-    if source is not None:
+    if source is not None and sys.platform != "emscripten":  # the course site offers a tour as a tour
         story.begin_tour(source)
     story.begin()
     return story
@@ -383,7 +383,7 @@ class DemoRun:
 
         Args:
             stage: Supplies the history.
-            opened_ns: When the opening ended. The opening's operations belong to the full version.
+            opened_ns: When the opening ended. The opening's operations belong to the correct version.
         """
         history = stage.history(stage.protocol)
         verdict = NOTHING_RECORDED
@@ -415,7 +415,7 @@ class DemoRun:
             return
         result = f"act {act} had an unexpected result"
         details = line.removesuffix(".")
-        if stage.protocol != self._options.shows[-1]:  # the verdict is about the full version
+        if stage.protocol != self._options.shows[-1]:  # the verdict is about the correct version
             self._unexpected = Verdict("in doubt", f"{result} with the naive version: {details}")
         elif stage._lost.any_since(-math.inf):  # noqa: SLF001 (an operation in doubt may have taken effect)
             self._unexpected = Verdict("in doubt", f"{result} after a lost connection: {details}")

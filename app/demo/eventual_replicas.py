@@ -127,7 +127,7 @@ class ConfigReplicas:
         return written[0]
 
     def publish(self, process: str, client: KazooClient, key: str, value: int) -> int:
-        """Publish one key with the full protocol, record it, and return how many sets were needed."""
+        """Publish one key with the correct protocol, record it, and return how many sets were needed."""
         counting = _SetCountingClient(client)
         self.write(process, key, value, lambda change: publish(counting, change).mzxid)
         return counting.sets

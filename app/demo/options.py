@@ -204,7 +204,7 @@ def _add_basic_options(parser: Parser) -> None:
         type=lambda word: "notes" if word == "naive" else word,
         choices=("both", "full", "naive", "notes"),
         default="both",
-        help="choose the version of the protocol: naive (or notes) is the flawed version, and full is "
+        help="choose the version of the protocol: naive (or notes) is the naive version, and full is "
         "the correct version (default: both)",
     )
     parser.add_argument(
@@ -276,7 +276,7 @@ def _add_advanced_options(group: argparse._ArgumentGroup, operations: int) -> No
         default=DEMO_ACK_TIMEOUT_S,
         metavar="S",
         help="in the primary-backup demo, wait up to S seconds for the backup's acknowledgement "
-        f"(default: {DEMO_ACK_TIMEOUT_S:g}; the course's lecture notes use 10 seconds)",
+        f"(default: {DEMO_ACK_TIMEOUT_S:g}; the listing in the course's notes waits 10 seconds)",
     )
     group.add_argument(
         "--session-timeout-s",
@@ -335,7 +335,7 @@ def _quorum_sizes(parser: Parser, given: argparse.Namespace) -> Quorum:
 def _validate(parser: Parser, given: argparse.Namespace) -> Options:
     quorum = _quorum_sizes(parser, given)
     if given.watch_s is not None and (quorum != Quorum() or given.protocol == "notes"):
-        parser.error("--watch needs the full version with N=5, W=3 and R=3: undo other settings")
+        parser.error("--watch needs the correct version with N=5, W=3 and R=3: undo other settings")
     if given.live is not None and given.history is not None:
         parser.error("--live records no operations: leave out --history")
     if given.history == STANDARD_OUTPUT and given.json:

@@ -106,7 +106,7 @@ class ReplicaSet:
             self.stage.introduce_versions()
         self.stage.introduce()
         if not is_scripted:
-            version = "naive" if self.stage.options.protocol == "notes" else "full"
+            version = "naive" if self.stage.options.protocol == "notes" else "correct"
             say(
                 "The acts that need N=5, W=3 and R=3 are skipped. "
                 f"The demo runs only the {version} version of the protocol, with N={n}, W={w} and R={r}.",

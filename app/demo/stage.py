@@ -142,11 +142,11 @@ class Stage(Waiting, RunHistory):
 
     def introduce_versions(self) -> None:
         """Print which versions of the protocol the run shows, and what the checker does."""
-        naive = "the naive version of the protocol, which is simplified as in lecture notes and is flawed"
+        naive = "the naive version of the protocol, which is simpler and can give wrong results"
         versions = {
-            "both": f"The demo first runs {naive}. Then it runs the full version.",
+            "both": f"The demo first runs {naive}. Then it runs the correct version.",
             "notes": f"The demo runs {naive}.",
-            "full": "The demo runs the full version of the protocol.",
+            "full": "The demo runs the correct version of the protocol.",
         }
         self.story.say(
             f"{versions[self.options.protocol]} A checker searches the recorded operations for violations."

@@ -17,7 +17,7 @@ from app.demo.stage import Stage
 from app.errors import BadSettingError
 from app.trace.format import Trace
 
-_TITLES = {"notes": "Naive version", "full": "Full version"}
+_TITLES = {"notes": "Naive version", "full": "Correct version"}
 
 
 def open_option_file(option: str, file: Path, mode: Literal["a", "w"]) -> TextIO:

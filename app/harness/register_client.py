@@ -1,6 +1,6 @@
 """This module provides a register client whose operations are recorded for the checker.
 
-The client works with both the naive version and the full protocol.
+The client works with both the naive version and the correct protocol.
 """
 
 from collections.abc import Callable, Mapping, Sequence

@@ -129,14 +129,16 @@ class PageState:
         for part in (self._pods, self._objects):
             (part.start if there else part.stop)()
         if self._extension is not None and there:
-            tell = self._stream.publish
-            self._extension.start(
-                self._worker, self.master, lambda kind, make: tell(kind, None, make), self._event_log
-            )
+            self._extension.start(self._worker, self.master, self._publish_for_extension, self._event_log)
         elif self._extension is not None:
             self._extension.stop()
         if not there:
             self.previews.release()
+
+    def _publish_for_extension(self, kind: str, make: Callable[[], Any]) -> None:
+        if kind == "harms":
+            self._pods.note_faults(make())
+        self._stream.publish(kind, None, make)
 
     def job(self, progress: JobProgress) -> None:
         """Update the task grid, the event log and the previews with a job's progress."""

@@ -4,18 +4,22 @@ A pod's lag is the time from the write of the configuration to the write in whic
 has applied it. ZooKeeper's leader timestamps both writes, so only one clock is involved. The lag includes
 about 50 ms that a pod waits before it reports.
 
-A pod that has left stays in the view, with its old configuration, until another pod replaces it.
+A pod that has left stays in the view, with its old configuration, until another pod replaces it. The
+view shows only as many of these pods as there are replicas without a host, and those with an injected fault.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
+
+from kazoo.protocol.states import EventType, KeeperState, WatchedEvent
 
 from app._old_names import OldNames, old_keywords
 from app.cluster.live_workers import parse_worker_status
 from app.concurrency import Notify
 from app.consistency.engine.fencing import NO_EPOCH, Epoch
 from app.consistency.eventual import parse
+from app.consistency.quorum import N
 from app.errors import Malformed
 from app.web.what_happened_log import now_ms
 from app.zookeeper import client as zk, paths
@@ -51,6 +55,7 @@ class PodStatusView(PacedWatcher):
         self._version: int | None = None  # of the configuration
         self._seen: dict[str, int] = {}  # pod -> its configuration version at the last read
         self._lag_ms: dict[str, int] = {}  # pod -> its lag for this version, if we saw it converge
+        self._faulted: frozenset[str] = frozenset()
         self.urls: dict[str, str] = {}
 
     def start(self) -> None:
@@ -58,6 +63,12 @@ class PodStatusView(PacedWatcher):
         # No lag was measured while no page was open, and pods may have left in that time.
         self._seen, self.view = {}, None
         super().start()
+
+    def note_faults(self, pods: Iterable[str]) -> None:
+        """Name the pods that have an injected fault. They stay in the view, so that a user can heal them."""
+        faulted, self._faulted = self._faulted, frozenset(pods)
+        if faulted != self._faulted:
+            self.changed(WatchedEvent(EventType.NONE, KeeperState.CONNECTED, paths.NODES))
 
     def _refresh(self, changed: set[str]) -> None:
         del changed  # all pods are read together, whichever has changed
@@ -112,7 +123,9 @@ class PodStatusView(PacedWatcher):
         free = max(0, len(known) - len(pods))
         away = [entry for entry in gone if entry["left"] > now - _KEPT_MS][-free:] if free else []
         self._kept["pods"] = {entry["pod"]: entry for entry in [*away, *pods]}
-        return away
+        # A rollout starts each new pod before it deletes an old one, so more pods are known than are missing.
+        missing = away[len(pods) - N :] if len(pods) < N else []
+        return [entry for entry in away if entry in missing or entry["pod"] in self._faulted]
 
     def _pod(self, name: str, report: Mapping[str, Any], stat: Any) -> dict[str, Any]:
         return {

@@ -97,7 +97,7 @@ def run_quorum_operation(
         record: A wrapper that is given the operation and its timings. It must run the operation and return
             the result, and it may record the outcome in a history.
         timeout_s: The timeout of the operation.
-        protocol: The register class, either the full protocol or the naive version.
+        protocol: The register class, either the correct protocol or the naive version.
 
     Returns:
         The response body and the HTTP status: 200 if the operation is done, 503 if it was refused, and 504

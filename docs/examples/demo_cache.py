@@ -31,7 +31,7 @@ def bob_reads_after_ada(stage: Stage) -> None:
     if use_cache:
         stage.story.act("Naive version: Bob keeps the first value that he reads in a cache")
     else:
-        stage.story.act("Full version: Bob asks ZooKeeper for every read")
+        stage.story.act("Correct version: Bob asks ZooKeeper for every read")
 
     def read() -> str:
         if use_cache and PATH in cache:

@@ -56,7 +56,7 @@ def as_svg(report: BenchmarkResults) -> str:
 def _operations(axes: Axes, rows: Sequence[OperationLatency]) -> None:
     """Draw a row for each operation, with a mark for each of its times and the ratio on the right."""
     lines = range(len(rows))
-    axes.plot([row.ours_ms for row in rows], lines, linestyle="none", label="full version")
+    axes.plot([row.ours_ms for row in rows], lines, linestyle="none", label="correct version")
     axes.plot([row.floor_ms for row in rows], lines, linestyle="none", label="baseline")
     notes = [math.nan if row.notes_ms is None else row.notes_ms for row in rows]
     axes.plot(notes, lines, linestyle="none", label="naive version")

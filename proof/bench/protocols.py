@@ -236,7 +236,7 @@ def start_replica_hosts(clients: Sequence[Any], replicas: int, sessions: Session
 
 
 def _with_one_slow(ours: Operations, notes: Operations, link: Link, effort: Effort) -> list[OperationLatency]:
-    """Compare the full version with and without a slow replica. A quorum should not wait for it."""
+    """Compare the correct version with and without a slow replica. A quorum should not wait for it."""
     took = {(act, slow): list[float]() for act in ours for slow in (True, False)}
     blocks = -(-effort.samples // (2 * _BLOCK))
     block = -(-effort.samples // (2 * blocks))  # half the usual samples, because each block ends with a wait
@@ -317,7 +317,7 @@ _COPIES = 5
 def configuration(hosts: str, effort: Effort) -> list[OperationLatency]:
     """Time a configuration change until five replicas have applied it.
 
-    The full publisher and the naive publisher, whose set is unconditional, use the same five replicas.
+    The correct publisher and the naive publisher, whose set is unconditional, use the same five replicas.
     """
     with sessions_on(hosts) as sessions:
         publisher, listeners = sessions.open(), [sessions.open() for _ in range(_COPIES)]

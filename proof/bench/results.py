@@ -120,7 +120,7 @@ class BenchmarkResults:
 def _rows(rows: Sequence[OperationLatency], samples: int) -> str:
     width = max(len(label(row.operation)) for row in rows)
     lines = [
-        f"Median latency of {samples} samples, alternating the full version, baseline and naive version.",
+        f"Median latency of {samples} samples, alternating the correct version, baseline and naive version.",
         "With a slow replica there are half as many samples, and only a few of the naive version.",
         "",
         f"{'operation':{width}}  full ms  baseline ms  ratio  target  naive ms",

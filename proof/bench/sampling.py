@@ -41,7 +41,7 @@ class OperationLatency:
     """The median times of one operation, in milliseconds.
 
     Attributes:
-        ours_ms: The time of the full version.
+        ours_ms: The time of the correct version.
         floor_ms: The time of the baseline.
         target: The highest acceptable ratio of the two.
         notes_ms: The time of the naive version, if it was measured.
@@ -57,7 +57,7 @@ class OperationLatency:
 
     @property
     def ratio(self) -> float:
-        """The time of the full version divided by that of the baseline."""
+        """The time of the correct version divided by that of the baseline."""
         return self.ours_ms / self.floor_ms
 
     @property

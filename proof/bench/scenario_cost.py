@@ -1,6 +1,6 @@
 """This module measures what a move and an undo of ``make play`` cost, relative to a simulated quorum demo.
 
-All times are processor times. The moves are random legal moves on the full versions, with faults.
+All times are processor times. The moves are random legal moves on the correct versions, with faults.
 """
 
 import gc

@@ -35,7 +35,7 @@ def test_every_operation_is_shown_with_its_ratio():
     for row in measurements.rows:
         assert row.operation in labels
         assert any(text.startswith(f"{row.ratio:.2f} (1.5)") for text in labels)
-    assert {"full version", "baseline", "naive version"} <= labels
+    assert {"correct version", "baseline", "naive version"} <= labels
 
 
 @pytest.mark.slow

@@ -24,7 +24,8 @@ The tour is divided into acts. It records every operation, and a checker looks f
 history after an act and at the end of the run. The acts are:
 
 1. The replicas start.
-2. The naive version, from the course notes, sets the whole value without a version check. An update is lost.
+2. The naive version sets the whole value without a version check. That is right for one publisher, as in the
+   course's notes. This act adds a second publisher: the replicas still converge, but an update is lost.
 3. The same two publishers use a conditional set, and both updates survive.
 4. An update reaches all five replicas within milliseconds.
 5. A replica is cut off. It knows for how long its value may have been stale, and it catches up afterwards.
@@ -33,7 +34,7 @@ history after an act and at the end of the run. The acts are:
 
 Usage:
 
-    python3 demo_easy_eventual.py --tour [--step] [--acts 2,3,5] [--protocol both|full|notes] [--help]
+    python3 demo_easy_eventual.py --tour [--step] [--acts 2,3,5] [--protocol both|full|naive] [--help]
     python3 demo_easy_eventual.py --live chunk_size=2048
 
 The second command publishes to the running workers and shows the lag of each.
@@ -66,7 +67,7 @@ _NEW_CHUNK_SIZE = 2048
 # Act 6 writes this code into the configuration znode. Nothing executes it.
 MALICIOUS_CODE = b"__import__('os').system('touch /tmp/pwned')"
 
-# --- The variable and functions from the course notes -----------------------------------------------------
+# --- The variable and functions that the course's notes name ----------------------------------------------
 
 global_app_config: dict[str, Any] = dict(INITIAL)
 
@@ -74,14 +75,14 @@ global_app_config: dict[str, Any] = dict(INITIAL)
 def watch_global_config(data: bytes | None, stat: Any, event: Any = None, *, client: Any = None) -> None:
     """Update ``global_app_config`` from the znode's data. Pass this function to a kazoo ``DataWatch``.
 
-    The course notes call ``eval`` on the data. This version parses it as JSON and validates it. If the
-    data is invalid, the last valid configuration is kept.
+    The listing in the notes calls ``eval`` on the data. This function parses it as JSON and validates it. If
+    the data is invalid, the last valid configuration is kept.
 
     Args:
         data: The znode's data, or None if the znode does not exist.
         stat: The znode's metadata. Ignored.
         event: The watch event. Ignored.
-        client: Ignored. All functions from the course notes accept this keyword.
+        client: Ignored. The tours add this keyword to all functions that the notes name.
     """
     del stat, event, client
     try:
@@ -151,7 +152,7 @@ def play(copies: ConfigReplicas, protocol: str) -> None:
 
     Args:
         copies: The replicas that :func:`opening` started.
-        protocol: "notes" for the naive version, or "full" for the full version.
+        protocol: "notes" for the naive version, or "full" for the correct version.
     """
     copies.stage.perform_acts(_acts(protocol), copies)
     copies.read()  # record the replicas' final values for the checker
@@ -177,6 +178,7 @@ def naive_publishers_lose_an_update(copies: ConfigReplicas) -> None:
     story.act("Naive version: two publishers update the configuration", "blind")
     copies.start_again()
     story.say("A naive publisher reads the configuration, changes one key, and writes all keys back.")
+    story.say("That works as long as there is only one publisher. This act has two.")
 
     ada = BlindPublisher(stage.client)
     bob = BlindPublisher(stage.session())
@@ -201,7 +203,7 @@ def conditional_set_keeps_both_updates(copies: ConfigReplicas) -> None:
     """Show that a conditional set keeps the updates of both concurrent publishers."""
     stage = copies.stage
     story = stage.story
-    story.act("Full version: two publishers update the configuration", "conditional")
+    story.act("Correct version: two publishers update the configuration", "conditional")
     copies.start_again()
     story.say(
         "Each publisher now uses a conditional set: ZooKeeper accepts the write only if the znode has not "
@@ -309,7 +311,7 @@ def invalid_configurations_are_rejected(copies: ConfigReplicas) -> None:
     overwrite(stage.client, MALICIOUS_CODE)
     stage.require(all_replicas_reject_it, "every replica has rejected the code")
     story.say(f"The znode now contains {MALICIOUS_CODE.decode()}")
-    story.say("The lecture notes pass the znode's data to eval(), so every replica would run this code.")
+    story.say("A replica that parsed the data with eval(), as the listing in the notes does, would run it.")
     story.say(
         "These replicas accept only JSON. "
         f"They reject the code, and keep the last valid configuration: {copies.common().value}."

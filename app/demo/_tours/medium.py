@@ -26,9 +26,9 @@ The tour is divided into acts. It records every operation, and a checker looks f
 history after an act and at the end of the run. The acts are:
 
 1. The primary and the backup start.
-2. The naive version, from the course notes, reports a failure after a timeout. The backup then comes back
-   and acknowledges the payload, so the response was wrong.
-3. Under the same fault, the full version records the abort in ZooKeeper, so its response stays true.
+2. The naive version raises an exception after a timeout and deletes nothing, like the listing in the course's
+   notes. The backup then comes back and acknowledges the payload, so the exception did not mean "not stored".
+3. Under the same fault, the correct version records the abort in ZooKeeper, so its response stays true.
 4. One successful write, step by step.
 5. A repeated request, which is stored only once.
 6. The primary is cut off. Its successor has the payload, and the old primary is fenced.
@@ -36,7 +36,7 @@ history after an act and at the end of the run. The acts are:
 
 Usage:
 
-    python3 demo_medium_primary_backup.py --tour [--step] [--acts 2,3] [--protocol both|full|notes] [--help]
+    python3 demo_medium_primary_backup.py --tour [--step] [--acts 2,3] [--protocol both|full|naive] [--help]
 
 The methods in the list of steps are in app/consistency/primary_backup.py. Read that file next. To break the
 protocol, apply one of the two patches for it in docs/guides/exercises.md.
@@ -58,7 +58,7 @@ from app.demo.primary_backup_group import AnyPrimary, NaivePair, PrimaryBackupPa
 from app.demo.stage import CannotContinue, Stage
 from app.errors import Aborted, Fenced, IdConflict, Refused
 
-# --- The functions from the course notes ------------------------------------------------------------------
+# --- The functions that the course's notes name -----------------------------------------------------------
 
 
 def master_synchronous_write(
@@ -143,7 +143,7 @@ def play(pair: PrimaryBackupPair, protocol: str) -> None:
 
     Args:
         pair: The primary and the backup that :func:`opening` started.
-        protocol: "notes" for the naive version, or "full" for the full version.
+        protocol: "notes" for the naive version, or "full" for the correct version.
     """
     try:
         pair.stage.perform_acts(_acts(protocol), pair)
@@ -198,10 +198,10 @@ def naive_backup_stores_a_refused_write(pair: PrimaryBackupPair) -> None:
 
 
 def recorded_abort_is_final(pair: PrimaryBackupPair) -> None:
-    """Show that the full version records its abort, so the returning backup does not keep the payload."""
+    """Show that the correct version records its abort, so the returning backup does not keep the payload."""
     stage = pair.stage
     story = stage.story
-    story.act("Full version: a request arrives while the backup is down", "aborted")
+    story.act("Correct version: a request arrives while the backup is down", "aborted")
 
     _, backup_node = pair.ready()
     backup_node.crash()

@@ -71,9 +71,9 @@ def opening(stage: Stage) -> ReplicaGroup:
         "(2, 0, 1) means the first two writes of replica 1, none of replica 2, and the first of replica 3."
     )
     group.say(
-        "A replica's vector names the writes that it has applied. In the full version, a client carries two "
-        "vectors. Its write vector includes the writes that it has made, and its read vector those that it "
-        "has read. Both also include the writes that those writes depend on."
+        "A replica's vector names the writes that it has applied. In the correct version, a client carries "
+        "two vectors. Its write vector includes the writes that it has made, and its read vector those that "
+        "it has read. Both also include the writes that those writes depend on."
     )
     group.say(
         "A session is the sequence of one client's operations. Four session guarantees say what a client "
@@ -89,7 +89,7 @@ def play(group: ReplicaGroup, protocol: str) -> None:
 
     Args:
         group: The replicas that :func:`opening` started.
-        protocol: "notes" for the naive version, or "full" for the full version.
+        protocol: "notes" for the naive version, or "full" for the correct version.
     """
     group.stage.perform_acts(_acts(group.stage.options, protocol), group)
 

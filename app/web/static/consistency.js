@@ -1,6 +1,6 @@
 // The copies of the configuration, and the ACK trail of an upload.
 
-import { badge, byLetter, found, h, ms, post, put, say, undone } from "./dom.js";
+import { badge, byLetter, found, h, ms, post, put, say, shortName, undone } from "./dom.js";
 
 let typed = false; // and not yet published: what a person has typed stays
 
@@ -44,9 +44,9 @@ export function showConfiguration({ pods, away, config }) {
 
 const STEPS = [
   // lane from, lane to, step, words
-  [1, 2, "copied", (t) => `${t.primary} saves the file`],
+  [1, 2, "copied", (t) => `${shortName(t.primary)} saves the file`],
   [2, 3, "published", (t) => `primary creates /jobs/${t.job.slice(0, 4)}…`],
-  [3, 4, "copying", (t) => `${t.backup} saves a copy`],
+  [3, 4, "copying", (t) => `${shortName(t.backup)} saves a copy`],
   [4, 3, "acking", () => "backup sends the ACK"],
   [3, 2, "acknowledged", () => "primary receives the ACK"],
   [2, 3, "decided", (t) => `primary ${t.ms.committed != null ? "commits" : t.ms.aborted != null ? "aborts" : "decides"}`],

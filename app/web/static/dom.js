@@ -90,17 +90,39 @@ try {
 // -- a pod's colour and number (letters belong to the lesson's answers): by the number that ends its name, or by the replica that it hosts --
 
 const COLOURS = 8;
-const known = new Map();
+const FORMER = { number: Number.MAX_SAFE_INTEGER, letter: "×", colour: COLOURS }; // a pod that has been replaced
+let numbers = new Map(); // pod -> its number, for the pods that have a card
 
-export function lookOf(pod, slot) {
-  if (!known.has(pod)) {
-    const taken = new Set([...known.values()].map((look) => look.number));
-    let number = Number(/-(\d\d?)$/.exec(pod)?.[1] || slot || 1) - 1;
-    while (taken.has(number)) number++;
-    known.set(pod, { number, letter: `${number + 1}`, colour: number % COLOURS });
+const numberInName = (pod) => Number(/-(\d\d?)$/.exec(pod)?.[1]);
+
+/** Number the pods that have a card. A new pod takes over the number of the pod that it replaces. Whether a number has changed. */
+export function numberPods(live, away) {
+  const before = numbers;
+  numbers = new Map();
+  const give = (pod, number) => {
+    if (number && !numbers.has(pod) && ![...numbers.values()].includes(number)) numbers.set(pod, number);
+  };
+  for (const { pod } of [...live, ...away]) give(pod, numberInName(pod));
+  for (const { pod, slot } of live) give(pod, slot);
+  for (const { pod } of [...live, ...away]) give(pod, before.get(pod));
+  for (const { pod, slot } of away) give(pod, slot);
+  for (const { pod } of live) for (let number = 1; !numbers.has(pod); number++) give(pod, number);
+  if ([...before.keys(), ...numbers.keys()].every((pod) => before.get(pod) === numbers.get(pod))) return false;
+  for (const element of document.querySelectorAll("[data-look]")) {
+    const { letter, colour } = lookOf(element.dataset.look);
+    element.className = element.className.replace(/\bc\d\b/, `c${colour}`);
+    if (/^(\d+|×)$/.test(element.textContent)) element.textContent = letter;
   }
-  return known.get(pod);
+  return true;
 }
+
+export function lookOf(pod) {
+  const number = numbers.get(pod) ?? numberInName(pod);
+  return number ? { number, letter: `${number}`, colour: (number - 1) % COLOURS } : FORMER;
+}
+
+/** A pod of a Kubernetes deployment by the last five characters of its name, which tell it from the others. */
+export const shortName = (pod) => pod?.replace(/^.+-[a-z0-9]{6,10}-([a-z0-9]{5})$/, "…$1");
 
 export const byLetter = (a, b) => lookOf(a).number - lookOf(b).number;
 
@@ -112,5 +134,5 @@ export function place(where, all, pod) {
 
 export function badge(pod) {
   const { letter, colour } = lookOf(pod);
-  return h("span", { class: `badge c${colour}`, "aria-hidden": "true" }, letter);
+  return h("span", { class: `badge c${colour}`, "data-look": pod, "aria-hidden": "true" }, letter);
 }

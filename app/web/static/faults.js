@@ -1,6 +1,6 @@
 // What a class may do to a pod, where it is switched on: cut it off, slow it, crash it, heal it.
 
-import { click, found, h, page, post, say, undone } from "./dom.js";
+import { click, found, h, page, post, say, shortName, undone } from "./dom.js";
 
 const KEEP_MS = 15_000; // a worker heals a minute after its page has fallen silent
 const TITLES = {
@@ -58,9 +58,9 @@ export class Faults {
     const seconds = time || null;
     try {
       await post("/faults", { pod, fault, page, seconds });
-      say("fault-said", `${from}${DONE[fault]} ${pod}${seconds && fault !== "heal" ? ` for ${seconds} s` : ""}`); // true later, too
+      say("fault-said", `${from}${DONE[fault]} ${shortName(pod)}${seconds && fault !== "heal" ? ` for ${seconds} s` : ""}`); // true later, too
     } catch (error) {
-      say("fault-said", `${from}${undone(error)} (${fault} ${pod})`);
+      say("fault-said", `${from}${undone(error)} (${fault} ${shortName(pod)})`);
       return error;
     }
   }

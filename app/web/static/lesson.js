@@ -291,7 +291,7 @@ async function storm(on) {
     await pause(1_500);
   } while (!on.convicted("notes") && found("load").value > 0);
   if (!on.convicted("notes")) throw new Error("the background clients have stopped");
-  if (on.convicted("full")) throw new Error("the full version has a violation, too, so check the values of W and R");
+  if (on.convicted("full")) throw new Error("the correct version has a violation, too, so check the values of W and R");
 }
 
 /** A click, as the lesson has it: one of these, and what it is about. */

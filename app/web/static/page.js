@@ -1,7 +1,7 @@
 // Brings each event of the master to the panel that shows it.
 
 import { showConfiguration, showTrail, wireConfiguration } from "./consistency.js";
-import { click, explained, found, h, say } from "./dom.js";
+import { click, explained, found, h, say, shortName } from "./dom.js";
 import { Faults } from "./faults.js";
 import { Job } from "./job.js";
 import { Lesson } from "./lesson.js";
@@ -22,7 +22,7 @@ let lostAt = null;
 let told = null; // the last news of the pods
 let fading;
 
-const here = () => `Connected to the master, ${master}`;
+const here = () => `Connected to the master, ${shortName(master)}`;
 
 function connected(words) {
   document.body.classList.remove("lost");
@@ -65,7 +65,7 @@ const stream = new Stream({
     lesson.take(all.classroom?.lesson);
     lesson.answers.take(all.classroom?.ballot);
     showRegisters(all.classroom?.bench);
-    connected(changed ? `Failover: ${master} is the new master` : here());
+    connected(changed ? `Failover: ${shortName(master)} is the new master` : here());
   },
   resumed() {
     strip.lost = 0;
@@ -87,7 +87,7 @@ const stream = new Stream({
     document.body.classList.add("lost");
     if (!lostAt) [lostAt, strip.lost] = [Date.now(), strip.now];
     pods.silent(master);
-    say("connection", `No connection to the master${master ? `, ${master}` : ""}. Reconnecting${why ? ` (${why})` : " …"}`);
+    say("connection", `No connection to the master${master ? `, ${shortName(master)}` : ""}. Reconnecting${why ? ` (${why})` : " …"}`);
   },
 });
 const logs = new Logs((shown) => stream.show(shown));

@@ -1,6 +1,6 @@
 // The cards: each pod, its role and its work. A pod that has gone stays, grey, until another takes its place.
 
-import { badge, byLetter, clock, explained, found, h, lookOf, place, put, say } from "./dom.js";
+import { badge, byLetter, clock, explained, found, h, numberPods, place, put, say, shortName } from "./dom.js";
 
 const SIGNS = { master: "★ master", backup: "◆ backup", worker: "worker" };
 
@@ -13,7 +13,7 @@ export class Pods {
 
   show({ pods, away, epoch }) {
     this.live = new Map(pods.map((pod) => [pod.pod, pod]));
-    for (const pod of pods) lookOf(pod.pod, pod.slot);
+    const renumbered = numberPods(pods, away);
     pods.sort((a, b) => byLetter(a.pod, b.pod));
     for (const pod of pods) this.update(this.card(pod.pod), pod);
     for (const pod of away) this.bury(this.card(pod.pod), pod.left);
@@ -22,7 +22,11 @@ export class Pods {
       element.remove();
       this.cards.delete(name);
     }
-    const leads = epoch.primary ? `Epoch ${epoch.number}: ${epoch.primary} is the master${epoch.backup ? "" : " and has no backup"}` : "There is no master";
+    if (renumbered) {
+      const order = [...this.cards.keys()].sort(byLetter).map((name) => this.cards.get(name).element);
+      if (order.some((element, at) => element !== found("cards").children[at])) put("cards", ...order);
+    }
+    const leads = epoch.primary ? `Epoch ${epoch.number}: ${shortName(epoch.primary)} is the master${epoch.backup ? "" : " and has no backup"}` : "There is no master";
     if (found("leader").textContent !== leads) put("leader", ...explained(leads));
   }
 
@@ -44,7 +48,7 @@ export class Pods {
       };
       const role = h("p", "role");
       const trouble = h("p", "trouble");
-      const element = h("li", "card", h("div", "who", badge(name), h("h3", {}, name), role),
+      const element = h("li", "card", h("div", "who", badge(name), h("h3", { title: name }, shortName(name)), role),
         h("dl", {}, ...["hosts", "chunk_size", "doing"].map(row)), trouble);
       card = { element, fields, role, trouble, gone: false };
       this.cards.set(name, card);

@@ -1,4 +1,4 @@
-// The replicas of an object; in a classroom two of them, by the full protocol and the naive one, with a dial.
+// The replicas of an object; in a classroom two of them, by the correct protocol and the naive one, with a dial.
 
 import { badge, explained, found, h, inDoubt, ms, page, pause, post, put, say, undone, why } from "./dom.js";
 
@@ -79,7 +79,7 @@ async function perform(op, body) {
   lit = Object.fromEntries(Object.entries(both).map(([row, one]) => [row, marks(one, row)]));
   litUntil = Math.max(both.full.counter ?? Infinity, newestOf(bench?.full ?? []));
   paint();
-  say("quorum-said", told.full ? `Full version: ${short(told.full)}` : sentence(told));
+  say("quorum-said", told.full ? `Correct version: ${short(told.full)}` : sentence(told));
   if (told.notes) say("notes-said", `Naive version: ${short(told.notes)}`);
   return both;
 }
@@ -166,8 +166,15 @@ function paint() {
     for (const [row, list] of Object.entries(ROWS)) boxes(list, { hosts: bench.hosts, replicas: bench[row] }, touched(row, `classroom_${bench.round}_${row}`));
   } else if (last) {
     say("object-name", last.id ? `${named(last.id)}${last.gone ? " (last state before it was deleted)" : ""}` : "write a value to begin");
-    boxes("replicas", last, last.gone ? null : touched("full", last.id));
+    boxes("replicas", { ...last, replicas: last.replicas.map(readable) }, last.gone ? null : touched("full", last.id));
   }
+}
+
+/** A replica whose text shows where the master has cut it. A job's value is stored after a mark, which is left out. */
+function readable(replica) {
+  if (!replica?.text) return replica;
+  const rest = replica.size > new TextEncoder().encode(replica.text).length ? "…" : "";
+  return { ...replica, text: (last.id.endsWith("_matrix") ? replica.text.replace(/^=/, "") : replica.text) + rest };
 }
 
 /** What the last operation did, if it was on this object. */

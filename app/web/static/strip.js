@@ -1,6 +1,6 @@
 // What happened, on one strip of time: each event at its own time, in its pod's lane, as the master has it.
 
-import { badge, byLetter, clock, found, h, lookOf, say } from "./dom.js";
+import { badge, byLetter, clock, found, h, lookOf, put, say } from "./dom.js";
 
 const SHOWN_MS = 120_000;
 const SIGNS = { upload: "▲", done: "■", failed: "✕", violated: "!", ack: "✓", config: "●" };
@@ -53,7 +53,7 @@ export class Strip {
     // Who was killed has told nobody: it led until it fell silent.
     if (kind === "leader" && event.at < this.lost && event.to > this.lost) event.to = this.lost;
     const sign = SIGNS[kind];
-    const element = h("i", { class: `${sign ? "mark" : "span"} ${kind}${kind === "leader" ? ` c${lookOf(pod).colour}` : ""}`, title: words }, sign ?? `\u200b${kind === "leader" ? "★" : kind}`); // all, or none
+    const element = h("i", { class: `${sign ? "mark" : "span"} ${kind}${kind === "leader" ? ` c${lookOf(pod).colour}` : ""}`, "data-look": kind === "leader" && pod, title: words }, sign ?? `\u200b${kind === "leader" ? "★" : kind}`); // all, or none
     this.marks.get(key)?.element.remove();
     this.marks.set(key, { element, event });
     this.lane(pod ?? "").append(element);
@@ -69,12 +69,18 @@ export class Strip {
       lane.parentNode.remove();
       this.lanes.delete(pod);
     }
+    const order = this.podsInOrder().map((pod) => this.lanes.get(pod).parentNode); // a pod's number can change
+    if (order.some((lane, at) => lane !== found("strip-lanes").children[at])) put("strip-lanes", ...order);
+  }
+
+  podsInOrder() {
+    return [...this.lanes.keys()].sort((a, b) => !a - !b || byLetter(a, b));
   }
 
   lane(pod) {
     if (!this.lanes.has(pod)) {
       this.lanes.set(pod, h("div", {}));
-      const all = [...this.lanes.keys()].sort((a, b) => !a - !b || byLetter(a, b));
+      const all = this.podsInOrder();
       found("strip-lanes").insertBefore(h("div", "lane", pod ? badge(pod) : h("b"), this.lanes.get(pod)), this.lanes.get(all[all.indexOf(pod) + 1])?.parentNode ?? null);
     }
     return this.lanes.get(pod);

@@ -98,6 +98,8 @@ export class Phase {
     const state = holder ? `claimed by ${holder}${alive(holder) ? "" : ", which is unreachable"}` : done === end - begin ? `done${most ? ` by ${most}` : ""}` : done ? `${done} done, mostly by ${most}` : "not done yet";
     const cell = this.cells[number];
     cell.title = `${tasks}: ${state}`;
+    if (pod) cell.dataset.look = pod;
+    else delete cell.dataset.look;
     cell.textContent = pod && this.cells.length <= FEW ? lookOf(pod).letter : "";
     cell.className = !pod ? (this.over ? "known" : "") : holder ? `c${lookOf(pod).colour} ${alive(pod) ? "held" : "held lost"}` : `c${lookOf(pod).colour}${done < end - begin ? " part" : ""}`;
   }

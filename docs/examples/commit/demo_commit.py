@@ -6,7 +6,7 @@ the user is true. You will see:
 1. A transfer succeeds. Both banks vote yes in phase 1, and commit in phase 2.
 2. The coordinator crashes after it has told one bank to commit. In the naive version, the other bank aborts
    after a timeout, and money is lost.
-3. Under the same fault, the full version waits. A successor learns the decision from the first bank.
+3. Under the same fault, the correct version waits. A successor learns the decision from the first bank.
 4. The coordinator crashes before it has told any bank. Both banks are blocked until it restarts.
 5. Several users make transfers while faults are injected.
 
@@ -65,7 +65,7 @@ class TwoBanks:
 
     Args:
         stage: The demo harness.
-        bank_class: ``Bank`` for the full version, or ``NaiveBank`` for the naive version.
+        bank_class: ``Bank`` for the correct version, or ``NaiveBank`` for the naive version.
 
     Attributes:
         transfers: The names of all transfers that users have requested.
@@ -241,7 +241,7 @@ def naive_bank_aborts_after_a_timeout(stage: Stage) -> None:
 
 def successor_finishes_the_transfer(stage: Stage) -> None:
     """Show that a successor can finish a transfer if one bank knows the decision."""
-    stage.story.act("Full version: the coordinator crashes after telling one bank", "successor")
+    stage.story.act("Correct version: the coordinator crashes after telling one bank", "successor")
     banks = TwoBanks(stage)
     transfer = banks.transfer_with_crash(ONE_TOLD)
     outcome = banks.ask_successor(transfer)

@@ -39,3 +39,25 @@ def test_a_pod_lost_in_a_failover_is_dated_to_it_and_later_forgotten(away):
     assert away("b", first=True, epoch_at=since) == away("b") == {"a": since}
     away("a", "b")
     assert away("b", first=True, epoch_at=LONG_AGO) == away("b") == {}
+
+
+def test_the_pods_that_a_rollout_has_replaced_are_not_shown(away):
+    away(*"abcde")
+    away(*"abcdefg")
+    assert away(*"cdefg") == {}
+
+
+def test_after_a_rollout_only_the_pods_that_left_last_are_shown(away):
+    away(*"abcdefg")
+    away(*"cdefg")
+    assert list(away(*"cde")) == ["f", "g"]
+
+
+def test_a_spare_pod_is_shown_while_it_has_an_injected_fault():
+    view = PodStatusView(MagicMock(), lambda: None)
+    view.view = {"pods": []}
+    pods = [{"pod": name} for name in "abcdef"]
+    view._away(pods, 7)
+    assert view._away(pods[:5], 7) == []
+    view.note_faults(["f"])
+    assert [card["pod"] for card in view._away(pods[:5], 7)] == ["f"]

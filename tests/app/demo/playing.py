@@ -35,7 +35,7 @@ DEMOS = tuple(SCRIPTS)
 FIRST_IS_FAST = (DEMOS[0], *(pytest.param(name, marks=pytest.mark.slow) for name in DEMOS[1:]))
 # The number of each demo's last act, which is the workload.
 LAST_ACT = {"easy": 7, "medium": 7, "hard": 9}
-# These options run only the full version's workload. Its number is one lower without the naive act.
+# These options run only the correct version's workload. Its number is one lower without the naive act.
 ONLY_THE_LOAD = {demo: ("--protocol", "full", "--acts", str(act - 1)) for demo, act in LAST_ACT.items()}
 # A default run takes half a minute. The timeout allows for a busy machine.
 RUN_S = 210.0

@@ -9,7 +9,7 @@ from app.trace.reader import load_trace
 from app.viewer.replay.act_splitting import split_acts
 from tests.app.demo.editing import edited_tour
 
-ACT_3 = '    replicas.act("Full version: replicas miss different writes", "versions")\n'
+ACT_3 = '    replicas.act("Correct version: replicas miss different writes", "versions")\n'
 NAIVE_ACT = '    object_id = stage.unique("as_in_the_notes")\n'
 # The body's link fails without the participant's knowledge, as it does in an outage.
 OUTAGE = "replicas.hosts[0].body.cut(); stage.rest(3); replicas.hosts[0].body.heal(); replicas.up()"

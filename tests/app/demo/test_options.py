@@ -80,7 +80,7 @@ def test_history_on_standard_output_moves_the_story_to_standard_error(simulate):
     ending = [line for line in played.stderr.splitlines() if line.startswith(("NOTES ", "VERDICT "))]
     # no NOTES line: this verdict is on the naive version
     assert [line.partition(": ")[0] for line in ending] == ["VERDICT violated"]
-    assert "Full version" not in played.stderr
+    assert "Correct version" not in played.stderr
 
 
 def test_weak_quorums_cause_a_violation(simulate):

@@ -245,7 +245,7 @@ def test_too_few_workers_suggests_checking_nodes_only_in_kubernetes(api, names_n
     if api:
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", api)
     with Flask(__name__).test_request_context():
-        answer, status = exception_response(TooFewNodes("2 of 5 workers are alive"))
+        answer, status = exception_response(TooFewNodes("2 workers are alive"))
     assert status == 503
     assert ("kubectl get nodes" in answer.json["error"]) == names_nodes
 

@@ -68,7 +68,7 @@ def test_all_links_and_requests_stay_below_the_proxy_prefix(cluster, tab_of, pas
     tab.says("#job-name", name)
     tab.page.wait_for_selector("#pictures figure:nth-of-type(2)")
     tab.press("#quorum button[value=write]")
-    tab.says("#quorum-said", "Full version: wrote")
+    tab.says("#quorum-said", "Correct version: wrote")
     tab.page.wait_for_selector("#full-verdict a")
 
     links = tab.page.eval_on_selector_all("a[href]", "all => all.map((one) => one.href)")

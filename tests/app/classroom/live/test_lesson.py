@@ -56,7 +56,7 @@ SEEN = (
     ("#job-state", "Done"),
     ("#config-verdict", "converge"),
     ("#quorum-said", "wrote"),
-    ("#object", "Full version: read “new", "Naive version: read “old"),
+    ("#object", "Correct version: read “new", "Naive version: read “old"),
     ("#notes-said", "read “green"),
     ("#notes-verdict", "VIOLATED"),
     ("#full-verdict", "VIOLATED"),

@@ -152,6 +152,6 @@ def test_upload_waits_for_five_workers_despite_a_classroom_setting(tab, cluster)
 
     tab.send(photo())
 
-    tab.says("#said", "4 of 5 workers are alive")
+    tab.says("#said", "4 workers are alive, and an upload needs 5")
     cluster.workers.revive()
     tab.follows("Done in")
