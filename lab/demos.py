@@ -120,7 +120,7 @@ def _definition(script: Path) -> Any:
 
 def _print_summary(statuses: dict[str, int]) -> None:
     """Print one result line for each demo."""
-    print_to_stderr("results of the full versions:", after_a_rule=True)
+    print_to_stderr("results:", after_a_rule=True)
     for name, status in statuses.items():
         verdict = VERDICTS.get(status, f"exit status {status}")
         print_to_stderr(f"  {name:<7} {verdict:<9} {CLAIMS.get(name, '')}".rstrip())

@@ -5,14 +5,15 @@ import os
 import re
 from types import ModuleType
 
+import eventlet
 import pytest
 
 from tests.commands import ROOT
 
 EASY, MEDIUM, HARD = "demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py"
-ACK = 'create_once(self.zk, f"/jobs/{job_id}/backup_ack", b"SYNCED")'
+ACK = "self.send_ack(job_id)"
 FETCH = "payload_data, _ = self.zk"
-WRITE_BACK = "self.ask_all(lambda i: self.write_replica(object_id, i, version, value), W, OutcomeUnknown)"
+WRITE_BACK = "self.store_on_quorum(object_id, newest.version, newest.value)"
 
 pytestmark = pytest.mark.zookeeper(seeds=1, limit_s=600, simulated=True)
 
@@ -34,7 +35,7 @@ def run(zookeeper, capsys):
 
 
 EXPERIMENTS = {
-    "another chunk size": (EASY, "= 2048", "= 4096", 0, r"\[1, 2, 3, 4, 5\] have \{'chunk_size': 4096\}"),
+    "another chunk size": (EASY, "= 2048", "= 4096", 0, r'1, 2, 3, 4, 5 have \{"chunk_size": 4096\}'),
     "print in the watch": (
         EASY,
         "self.updated.set()",
@@ -42,11 +43,11 @@ EXPERIMENTS = {
         0,
         "(0\n){5}",
     ),
-    "unconditional set": (EASY, ", version=stat.version", "", 1, "VERDICT violated: {'mappers': 8}"),
+    "unconditional set": (EASY, ", version=stat.version", "", 1, 'VERDICT violated: .*{"mappers": 8}'),
     "the watch ends": (EASY, "self.updated.set()", "return False", 4, "worker 1 still has"),
     "no ACK": (MEDIUM, ACK, "pass", 4, "no ACK within"),
-    "slow backup": (MEDIUM, FETCH, f"eventlet.sleep(3); {FETCH}", 4, "no ACK within"),
-    "slightly slow backup": (MEDIUM, FETCH, f"eventlet.sleep(1); {FETCH}", 0, r'After 1\.\d+ s.*"success"'),
+    "slow backup": (MEDIUM, FETCH, f"time.sleep(3); {FETCH}", 4, r'"aborted" after 1\.\d+ s'),
+    "slightly slow backup": (MEDIUM, FETCH, f"eventlet.sleep(1); {FETCH}", 0, r'"success" after 1\.\d+ s'),
     "short timeout": (MEDIUM, "ACK_TIMEOUT_S = 1.5", "ACK_TIMEOUT_S = 0.01", 4, "no ACK within 0.01 s"),
     "early ACK": (MEDIUM, FETCH, f"{ACK}; {FETCH}", 1, "VERDICT violated: b'order-1'"),
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", 1, "VERDICT violated: b'order-3'"),
@@ -60,8 +61,8 @@ EXPERIMENTS = {
         "VERDICT.* gold after blue",
     ),
     "a tuple": (EASY, '{"reducers": 3}', '{"shape": (2, 3)}', 0, "VERDICT held"),
-    "one attempt": (EASY, "MAX_ATTEMPTS = 20", "MAX_ATTEMPTS = 1", 0, "reported as failed"),
-    "one disk": (MEDIUM, 'disks / "backup"', 'disks / "primary"', 1, "only copies were"),
+    "one attempt": (EASY, "MAX_ATTEMPTS = 20", "MAX_ATTEMPTS = 1", 0, "reports a failure"),
+    "one disk": (MEDIUM, 'disks / "backup"', 'disks / "primary"', 1, "not on both disks"),
     "drafts stay": (MEDIUM, "draft.replace(file)", "file.write_bytes(data)", 1, "VERDICT.*order-3"),
     "a read without a quorum": (HARD, 'story.write(b"black", ', "story.read(", 0, "read fails"),
     "an unfinished write returns twice": (
@@ -84,6 +85,77 @@ def test_an_edit_has_the_expected_effect(run, experiment):
 
     assert re.search(pattern, output), output
     assert status == expected_status
+
+
+def lines_of(run, file):
+    status, output = run(file, "", "")
+    assert status == 0, output
+    return output.splitlines()
+
+
+@pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])
+def test_a_run_fits_a_projector(run, file):
+    lines = lines_of(run, file)
+
+    assert [line for line in lines[:-2] if len(line) > 80] == []
+    assert len(lines) <= 35
+
+
+@pytest.mark.zookeeper(seeds=10)
+def test_the_roles_print_the_ack_in_the_order_of_its_messages(run):
+    expected = (
+        r"Primary.*awaits the ACK.*Backup.*saved.*Backup.*sends the ACK.*Primary.*sees the ACK.*answers"
+    )
+
+    first_step = "\n".join(lines_of(run, MEDIUM)).split("\n\n")[1]
+
+    assert re.search(expected, first_step, re.S), first_step
+
+
+def test_a_read_shows_what_it_found_before_it_writes_back(run):
+    rows = [" ".join(line.split()) for line in lines_of(run, HARD) if line.startswith("   read ")]
+
+    assert rows[:2] == [
+        "read finds red #1 red #1 green #2 (green #2) (green #2)",
+        "read returns green green #2* green #2* green #2 (green #2) (green #2)",
+    ]
+
+
+def test_the_naive_read_is_stale_on_the_replicas_that_the_notes_read(run):
+    lines = lines_of(run, HARD)
+
+    (row,) = (" ".join(line.split()) for line in lines if "naive read finds" in line)
+    assert row == "naive read finds gold v4 gold v4 blue v3 (blue v5) (blue v3)"
+    assert re.fullmatch("NOTES violated: .* stale gold after blue", lines[-2])
+
+
+def test_invalid_data_in_the_znode_is_reported_by_the_workers_and_ends_the_story(run):
+    disconnect = "workers[-1].zk.stop()"
+
+    status, output = run(
+        EASY, disconnect, f"zk.set(CONFIG_PATH, b\"{{'a': 9}}\"); time.sleep(1); {disconnect}"
+    )
+
+    assert output.count("[Worker] ignores the update") == 5
+    assert (status, "must hold JSON" in output.splitlines()[-1]) == (4, True)
+
+
+@pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])
+def test_a_pause_may_be_longer_than_every_time_limit(run, file, monkeypatch):
+    pauses = []
+
+    def wait_for_enter(function, *arguments):
+        if arguments:  # a call of fsync
+            return function(*arguments)
+        pauses.append(eventlet.sleep(100))
+        return "\n"
+
+    monkeypatch.setenv("DEMO_PAUSE", "1")
+    monkeypatch.setattr("eventlet.tpool.execute", wait_for_enter)
+
+    lines = lines_of(run, file)
+
+    assert len(pauses) == len([line for line in lines if re.match(r"\d\. ", line)]) >= 3
 
 
 @pytest.mark.parametrize(("payload", "remedy"), [("eye(2)", "tobytes"), ("eye(512).tobytes()", "split")])

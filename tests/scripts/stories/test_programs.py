@@ -3,6 +3,10 @@
 import importlib
 import os
 import shutil
+import signal
+import subprocess
+import sys
+from contextlib import contextmanager
 
 import pytest
 
@@ -12,12 +16,83 @@ from tests.conftest import nobody_listens
 SCRIPTS = {"easy": "demo_easy_eventual", "medium": "demo_medium_primary_backup", "hard": "demo_hard_quorum"}
 
 
+# The tests' environment can import the project from anywhere, so these lines hide some of its packages.
+HIDE = "import sys; sys.path.insert(0, ''); sys.modules.update(dict.fromkeys({!r}))"
+BACKLOG = """
+import sys, time
+from pathlib import Path
+from demo_medium_primary_backup import Backup, connect
+
+with connect() as zk:
+    zk.ensure_path("/jobs")
+    jobs = zk.transaction()
+    for number in range(600):
+        jobs.create(f"/jobs/{number}", b"order")
+    jobs.commit()
+    with connect() as session:
+        Backup(session, Path("backup"))
+        for number in range(600):
+            while not zk.exists(f"/jobs/{number}/backup_ack"):  # the test's time limit bounds this
+                time.sleep(0.1)
+"""
+SLEEPING_DRIVER = """
+import time
+from demo_easy_eventual import Master, Worker, connect
+
+with connect() as first, connect() as second:
+    worker = Worker(first)
+    Master(second).master_push_update({"chunk_size": 1})
+    second.set_async("/config/mapreduce_params", b'{"chunk_size": 2}')
+    for _ in range(600):
+        if worker.global_app_config != {"chunk_size": 2}:
+            time.sleep(0.1)
+    print(worker.global_app_config)
+"""
+
+
 @pytest.fixture(params=SCRIPTS.values())
-def run_alone(request, tmp_path):
-    script = shutil.copy(ROOT / f"{request.param}.py", tmp_path)
+def script(request, tmp_path):
+    """The name of a script that has been copied into the test's folder."""
+    shutil.copy(ROOT / f"{request.param}.py", tmp_path)
+    return request.param
+
+
+@pytest.fixture
+def run_alone(script, tmp_path):
     return lambda *options, **variables: python(
-        "-I", script, *options, cwd=tmp_path, env=os.environ | variables
+        "-I", f"{script}.py", *options, cwd=tmp_path, env=os.environ | variables
     )
+
+
+@pytest.fixture
+def start(script, tmp_path, place):
+    """Return a context manager that starts the script on real servers, and yields its process."""
+
+    @contextmanager
+    def started(**variables):
+        with subprocess.Popen(
+            [sys.executable, "-I", f"{script}.py"],
+            cwd=tmp_path,
+            env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot} | variables,
+            text=True,
+            **dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE),
+        ) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    return started
+
+
+def read_until(process, text):
+    assert any(text in line for line in process.stdout), process.stderr.read()
+
+
+def roots_in(place):
+    client = place.client()
+    client.sync("/")
+    return client.get_children("/demos")
 
 
 @pytest.mark.parametrize("login", ["", pytest.param("course:secret", marks=pytest.mark.slow)])
@@ -45,6 +120,84 @@ def test_a_malformed_address_gets_one_line(run_alone):
     process = run_alone(ZK_HOSTS="127.0.0.1:port")
 
     assert (process.returncode, process.stdout, process.stderr.count("\n")) == (2, "", 1)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="a test cannot press Ctrl-C on Windows")
+@pytest.mark.parametrize("pause", ["", "1"], ids=["during a step", "during a pause"])
+def test_ctrl_c_ends_a_script_quietly_and_removes_its_znodes(start, place, pause):
+    with start(DEMO_PAUSE=pause) as process:
+        read_until(process, "Press Enter" if pause else "1. ")
+        process.send_signal(signal.SIGINT)
+
+        assert (process.wait(100), process.stderr.read()) == (130, "")
+    assert roots_in(place) == []
+
+
+@pytest.mark.slow
+def test_a_script_whose_reader_has_gone_ends_quietly_and_removes_its_znodes(start, place):
+    with start() as process:
+        read_until(process, "1. ")
+        process.stdout.close()
+
+        assert (process.wait(100) in (0, 4), process.stderr.read()) == (True, "")
+    assert roots_in(place) == []
+
+
+@pytest.mark.slow
+def test_a_paused_script_owns_its_root_so_that_no_tour_removes_it(start, place):
+    with start(DEMO_PAUSE="1") as process:
+        read_until(process, "Press Enter")
+        (root,) = roots_in(place)
+
+        assert place.client().exists(f"/demos/{root}/owner").ephemeralOwner
+
+
+def test_a_driver_that_sleeps_does_not_stop_the_watch(place):
+    process = python("-c", SLEEPING_DRIVER, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+
+    assert process.stdout.splitlines()[-1:] == ["{'chunk_size': 2}"], process.stderr
+
+
+@pytest.mark.slow
+def test_a_backup_acknowledges_more_jobs_than_kazoo_can_request_at_once(place, tmp_path):
+    shutil.copy(ROOT / f"{SCRIPTS['medium']}.py", tmp_path)
+
+    process = python("-c", BACKLOG, cwd=tmp_path, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+
+    assert (process.returncode, process.stderr) == (0, "")
+
+
+@pytest.mark.parametrize("option", ["--help", "--tour"])
+def test_an_option_never_runs_the_app_py_beside_a_script(script, option, tmp_path):
+    (tmp_path / "app.py").write_text("print('the program of a student')")
+
+    process = python(f"{script}.py", option, cwd=tmp_path)
+
+    expected = (0, f"{importlib.import_module(script).__doc__}\n", 0) if option == "--help" else (2, "", 1)
+    assert (process.returncode, process.stdout, process.stderr.count("\n")) == expected
+
+
+def test_an_import_never_runs_the_app_py_beside_a_script(script, tmp_path):
+    (tmp_path / "app.py").write_text(f"from {script} import *; print('once', callable(connect))")
+
+    process = python("app.py", cwd=tmp_path)
+
+    assert (process.stdout, process.stderr) == ("once True\n", "")
+
+
+def test_a_script_is_an_ordinary_module_without_the_packages_of_the_tours(script):
+    uses = f"from {script} import *; import {script} as s; print(hasattr(s, 'misspelt'), hasattr(s, '__x__'))"
+
+    process = python("-c", f"{HIDE.format(['pydantic'])}; {uses}")
+
+    assert (process.stdout, process.stderr) == ("False False\n", "")
+
+
+def test_an_import_without_kazoo_raises_an_import_error(script):
+    process = python("-c", f"{HIDE.format(['kazoo'])}; import {script}")
+
+    assert process.stderr.splitlines()[-1].startswith("ModuleNotFoundError")
 
 
 @pytest.mark.parametrize("name", SCRIPTS)
