@@ -1,0 +1,66 @@
+"""These tests make a wrong edit in a script, and check that its test's report names the broken guarantee."""
+
+import os
+import shutil
+
+import pytest
+
+from tests.commands import ROOT, python, surroundings
+
+pytestmark = pytest.mark.slow
+
+EASY, MEDIUM, HARD = "easy_eventual", "medium_primary_backup", "hard_quorum"
+ANY_CHANGE_IS_OURS = """except ConnectionLoss:
+                if self.zk.retry(self.zk.exists, CONFIG_PATH).version > stat.version:
+                    return
+                raise
+            except BadVersionError:"""
+FETCH = "payload_data, _ = self.zk"
+WATCH = 'zk.ChildrenWatch("/jobs"'
+
+# Each edit has its script, the old and the new text, a word in the test's name, and the report's words.
+WRONG_EDITS = {
+    "unconditional update": (EASY, ", version=stat.version", "", "concurrent", "must not be lost"),
+    "any change is ours": (EASY, "except BadVersionError:", ANY_CHANGE_IS_OURS, "lost", "must not be lost"),
+    "the watch ends": (EASY, "self.updated.set()", "return False", "follows", "must reach the last"),
+    "early ACK": (MEDIUM, FETCH, f"self.send_ack(job_id); {FETCH}", "both_disks", "must be on both disks"),
+    "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", "late", "must be on neither disk"),
+    "old jobs ignored": (
+        MEDIUM,
+        WATCH,
+        f'self.seen.update(zk.get_children("/jobs")); {WATCH}',
+        "restarted",
+        "A restarted backup must replicate",
+    ),
+    "a lost request counts": (
+        MEDIUM,
+        "zk.retry(zk.create, path, data, makepath=True)",
+        "with suppress(ConnectionLoss): zk.create(path, data, makepath=True)",
+        "request",
+        "must be repeated",
+    ),
+    "no write-back": (
+        HARD,
+        "self.store_on_quorum(object_id, newest.version, newest.value)",
+        "pass",
+        "unfinished",
+        "Once a read has returned a value",
+    ),
+    "unconditional store": (HARD, ", version=copy.znode_version", "", "newest", "must never replace a value"),
+}
+
+
+@pytest.mark.parametrize("edit", WRONG_EDITS)
+def test_the_report_of_a_wrong_edit_names_the_broken_guarantee(edit, tmp_path):
+    name, old, new, selection, guarantee = WRONG_EDITS[edit]
+    code = (ROOT / f"demo_{name}.py").read_text(encoding="utf-8")
+    assert code.count(old) == 1
+    (tmp_path / f"demo_{name}.py").write_text(code.replace(old, new), encoding="utf-8")
+    shutil.copy(ROOT / "tests" / "scripts" / f"test_{name}.py", tmp_path)
+    plugin = ("-p", "no:k8s_zk_template", "-p", "lab._testing.plugin")
+    options = ("--zookeeper", "simulated", "-x", "--tb=line", "-k", selection)
+    variables = surroundings("PYTEST_ADDOPTS") | {"PYTHONPATH": os.fspath(ROOT)}
+
+    process = python("-m", "pytest", *plugin, *options, cwd=tmp_path, env=variables)
+
+    assert (process.returncode, guarantee in process.stdout) == (1, True), process.stdout
