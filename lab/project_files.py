@@ -49,7 +49,7 @@ def project_files(folders: Collection[str] | None = None) -> dict[str, Path]:
         folders: Return only the files in these folders, and those in the top folder.
     """
     entries = set(listed())
-    present = _present({entry.partition("/")[0] for entry in entries if "/" in entry})
+    present = _present({_searched_folder(entry) for entry in entries if "/" in entry})
     known = {TOP / name for name in present if _is_listed(name, entries)}
     own = {TOP / name for name in present if _is_page_or_job(name)} - known
     for folder in (TOP, EXAMPLES, *EXAMPLES.glob("*/")):
@@ -101,6 +101,12 @@ def describe_selection(output: str, folders: Collection[str]) -> Iterator[str]:
         yield f"left out of {output}, because it is not a file of the project: {_printable(name)}{size}"
     if left_out:
         yield f"To include such a file, add its path to {LIST}."
+
+
+def _searched_folder(entry: str) -> str:
+    """Return the folder in which to look for an entry. Most tests are unlisted, and slow to rule out."""
+    is_one_test = entry.startswith("tests/") and "*" not in entry
+    return entry.rpartition("/")[0] if is_one_test else entry.partition("/")[0]
 
 
 def _printable(name: str) -> str:

@@ -17,24 +17,30 @@ from homework.grading.isolated_run import ASSIGNMENTS, PARTS, load_assignment, s
 from homework.instructor import handout_texts
 from lab import project_files
 from lab.course_modules import EXAMPLES, path_in_copy
-from proof.mutants import ARCHIVE, TOP, unpack_hidden_code
+from proof.mutants import ARCHIVE, EXERCISES, TOP, unpack_hidden_code
 
 _FOLDERS = (*PARTS, "browser", "docs", "k8s")
-# These files show the code of a protocol, or are meant for instructors and contributors.
+_SCRIPTS_TESTS = "tests/scripts"
+# These files are meant for instructors and contributors, or have the reader edit the hidden code.
 _LEFT_OUT = (
-    "docs/teaching/course-modules.md",
     "docs/guides/exercises.md",
+    "browser/static/break.*",
+    "docs/teaching/chapters-and-levels.md",
+    "docs/teaching/course-modules.md",
     "docs/teaching/grading.md",
     "docs/teaching/lesson-plan.md",
+    "docs/internals/architecture.md",
     "docs/internals/testing.md",
-    "docs/tutorial.md",
-    "**/*.patch",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     ".gitattributes",
-    "browser/static/break.*",
     "proof/mutation.md",
 )
+# These files show a part of an assignment's solution, so they are left out if the assignment is handed out.
+_SHOWING_A_SOLUTION = {
+    "causal": ("docs/exercises/no_hold_back.*",),
+    "tasks": ("docs/exercises/chaos/no_version_check.patch",),
+}
 _PACKAGE_IN_ARCHIVE = """
 import os
 
@@ -77,7 +83,7 @@ def write(folder: Path, names: Collection[str]) -> None:
     """
     folder.mkdir(parents=True, exist_ok=True)
     _copy_project(folder, names)
-    for file in [file for pattern in _LEFT_OUT for file in folder.glob(pattern)]:
+    for file in _left_out(folder, names):
         file.unlink()
     hidden: set[Path] = set()
     for name in ASSIGNMENTS:
@@ -101,13 +107,21 @@ def write(folder: Path, names: Collection[str]) -> None:
 def _copy_project(folder: Path, names: Collection[str]) -> None:
     for line in project_files.describe_selection("the handout", _FOLDERS):
         print(line, file=sys.stderr)
-    files = project_files.project_files(_FOLDERS)
+    files = project_files.project_files((*_FOLDERS, _SCRIPTS_TESTS))
     if any(starter_file(name).parent == Path.cwd() for name in names):
         files |= project_files.files_of_current_module()
     for name, file in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, folder / name)
     unpack_hidden_code(folder)
+
+
+def _left_out(folder: Path, names: Collection[str]) -> set[Path]:
+    """Return the copied files that students do not get. The only patches that stay are the exercises."""
+    patterns = [*_LEFT_OUT, *(pattern for name in names for pattern in _SHOWING_A_SOLUTION.get(name, ()))]
+    exercises = {folder / "docs" / "exercises" / f"{name}.patch" for name in EXERCISES}
+    mutants = set(folder.rglob("*.patch")) - exercises
+    return mutants | {file for pattern in patterns for file in folder.glob(pattern)}
 
 
 def _files_of(name: str, folder: Path) -> tuple[Path, Path, Path]:

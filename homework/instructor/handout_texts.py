@@ -1,30 +1,111 @@
-"""This module adapts the README, the Makefile and the docs to a handout, which lacks parts of the project."""
+"""This module writes a handout's own README, Makefile and conftest.py, and repairs the links of its pages.
 
+A page is in a handout whole or not at all. Only its links to what the handout lacks change.
+"""
+
+import os
 import re
-from collections.abc import Mapping
+import subprocess
+import sys
+import zipfile
+from collections.abc import Collection, Mapping
 from functools import partial
 from pathlib import Path
+from urllib.parse import unquote
 
 from proof.mutants import ARCHIVE, TOP
 
-# These targets need the tests, the mutants or the project's own README.
-_DEAD_TARGETS = "test-cluster|test-all|test|expected|quick|power|mutants|lint-js|lint|wheels|lock"
-_LINK = re.compile(r"\[([^]\[]+)\]\(([^)#\s:]*)(#[^)\s]*)?\)")
-_MISSING_PAGES = "course-modules|grading|lesson-plan|testing|tutorial|CHANGELOG|CONTRIBUTING"
-# A command or a file that a handout does not have, or a sentence that only points to a missing page.
-_MISSING = re.compile(
-    rf"\bmake (?:{_DEAD_TARGETS})\b|`power`|\btests/|\bexercises\.md"
-    rf"|(?:^\s*-|\b[Ss]ee|\b(?:follow|begin with) the)\s+\[[^]]*\]\((?:[\w.]+/)*(?:{_MISSING_PAGES})\.md"
+# These targets are for working on the project. They need its tests, its mutants or its whole source.
+_DEAD_TARGETS = "test-all|expected|quick|power|mutants|lint-js|lint|wheels|lock|screenshots|diagrams"
+_TEST_RULE = """\
+test: ready-all   ## Run the scripts' tests on simulated servers
+\t@$(PY) -m pytest --zookeeper simulated $(PYTEST)
+"""
+_CONFTEST = '''\
+"""This file gives the tests in this folder the fixture ``zookeeper`` and the option ``--zookeeper``."""
+
+pytest_plugins = ["lab._testing.plugin"]
+'''
+_COMMAND_REFERENCE = "docs/reference/commands.md"
+# Code is matched too, so that `handlers[name](event)` is not taken for a link.
+_CODE_OR_LINK = re.compile(
+    r"(?s:```.*?```)|`[^`]*`|!?\[(?P<words>[^]\[]+)\]\((?P<path>[^)#\s:]*)(?P<anchor>#[^)\s]*)?\)"
 )
-_EMPTY_CODE_BLOCK = re.compile(r"```\w*\n```")
-_SECTIONS_LEFT_OUT = ("Break it yourself", "mutants", "test-cluster")
-# The section that explains `make test-cluster`, whatever its heading is.
-_CLUSTER_TEST_SECTION = re.compile(r"^##+ (.*)\n(?:(?!#).*\n)*?make test-cluster", re.M)
 _README = """\
-# Homework: {names}
+# Replication and consistency on ZooKeeper
+
+This folder has three Python scripts that show replication protocols, and your [homework](#homework). You can
+run and edit the scripts, test them with pytest, and deploy them to minikube. Begin with the
+[tutorial](docs/tutorial.md).
 
 You need make and Python 3.11 to 3.15. On Windows, see [Installation](docs/guides/install.md). The first
-command that you run installs the Python dependencies into the folder `.venv`.
+command that you run installs the Python packages into the folder `.venv`. `make help` lists all commands, and
+[docs/index.md](docs/index.md) lists all pages.
+
+## The scripts
+
+| Script | Protocol |
+|---|---|
+| [demo_easy_eventual.py](demo_easy_eventual.py) | Eventual consistency |
+| [demo_medium_primary_backup.py](demo_medium_primary_backup.py) | Primary-backup replication |
+| [demo_hard_quorum.py](demo_hard_quorum.py) | Quorum replication |
+
+This command runs all three. It starts ZooKeeper with Docker or Java, or simulates it:
+
+```sh
+make demo
+```
+
+## pytest against a container
+
+Each script has a test in [tests/scripts](tests/scripts). These commands run the tests against a ZooKeeper
+container, which pytest starts and removes:
+
+```sh
+make setup
+. .venv/bin/activate
+pytest --zookeeper container
+```
+
+Simulated servers need no Docker. Each test then runs many times, under random faults:
+
+```sh
+pytest --zookeeper simulated
+```
+
+You can also [test your own program in this way](docs/guides/term-project.md).
+
+## On minikube
+
+With `minikube`, `kubectl` and `docker`, deploy three ZooKeeper servers and five workers, and run the scripts
+in a pod:
+
+```sh
+minikube start --memory 4096 --cpus 2 --container-runtime=docker
+eval $(minikube docker-env)
+docker build -t zk-app:latest .
+kubectl apply -f k8s/storage.yaml
+kubectl apply -f k8s/zookeeper.yaml
+kubectl apply -f k8s/rbac.yaml
+kubectl apply -f k8s/app.yaml
+kubectl rollout status deployment/zk-app
+kubectl exec -it deployment/zk-app -- python3 demo_easy_eventual.py
+kubectl exec -it deployment/zk-app -- python3 demo_medium_primary_backup.py
+kubectl exec -it deployment/zk-app -- python3 demo_hard_quorum.py
+```
+
+`make page` then shows the cluster's web UI on http://localhost:8080. To remove the deployment, its data and
+minikube's cluster:
+
+```sh
+kubectl delete -k k8s
+kubectl delete pvc -l app=zookeeper
+minikube delete
+```
+
+[Kubernetes](docs/guides/kubernetes.md) also shows how to run an edited script in a pod.
+
+## Homework
 
 Open the assignment's file, read the task at the top, and write the missing functions. You can run the grader
 as often as you like. Grading takes about a minute, and the last line of the output is your score.
@@ -33,101 +114,74 @@ as often as you like. Grading takes about a minute, and the last line of the out
 |---|---|---|
 {rows}
 
-[Homework](docs/guides/homework.md) explains the points and the grader's messages. `make demo` runs the demos
-of the protocols, and `make help` lists the other commands.
+[Homework](docs/guides/homework.md) explains the points and the grader's messages.
 
-The demos need the reference solution, so this folder contains it (`{archive}`). Write your own solution.
-A function earns no points if it is imported from the reference solution or calls it. The solutions in the
-grader's test cases and in the demos count as the reference solution, too.
+You may read the scripts at any time. The grader needs the reference solution, so this folder contains it
+(`{archive}`). Write your own solution. A function earns no points if it is imported from the reference
+solution, a script or a tour, or if it calls one of them.
 """
 
 
 def write(folder: Path, stubs: Mapping[str, str]) -> None:
-    """Write the handout's README and Makefile, and remove from its docs what the handout does not have.
+    """Write the handout's README, Makefile and conftest.py, and repair the links of its pages.
 
     Args:
-        folder: The handout.
+        folder: The handout, with all its other files.
         stubs: The path of each assignment's file within the handout, by the name of the assignment.
     """
     rows = [f"| {name} | [{path}]({path}) | `make homework OPTIONS={name}` |" for name, path in stubs.items()]
-    readme = _README.format(names=", ".join(stubs), rows="\n".join(rows), archive=ARCHIVE)
+    readme = _README.format(rows="\n".join(rows), archive=ARCHIVE)
     (folder / "README.md").write_text(readme, encoding="utf-8")
     makefile = _makefile((TOP / "Makefile").read_text(encoding="utf-8"))
     (folder / "Makefile").write_text(makefile, encoding="utf-8", newline="\n")
-    guide = folder / "docs/guides/homework.md"
-    guide.write_text(_guide(guide.read_text(encoding="utf-8"), stubs), encoding="utf-8")
-    for page in (folder / "docs").rglob("*.md"):
-        page.write_text(_without_missing_parts(page.read_text(encoding="utf-8")), encoding="utf-8")
+    (folder / "conftest.py").write_text(_CONFTEST, encoding="utf-8")
+    _write_command_reference(folder)
+    with zipfile.ZipFile(folder / ARCHIVE) as archive:
+        archived = {(folder / name).resolve() for name in archive.namelist()}
     for page in folder.rglob("*.md"):
-        text = _LINK.sub(partial(_live_link, page), page.read_text(encoding="utf-8"))
+        text = _CODE_OR_LINK.sub(partial(_live_link, page, archived), page.read_text(encoding="utf-8"))
         page.write_text(text, encoding="utf-8")
 
 
 def _makefile(text: str) -> str:
-    """Remove the rules of the dead targets with their comments, and their names from lists of targets."""
+    """Remove the dead targets with their comments, and make ``test`` run the tests that a handout has."""
     text = re.sub(rf"^(?:#.*\n)*(?:{_DEAD_TARGETS}):.*\n(?:\t.*\n)*\n?", "", text, flags=re.M)
     text = re.sub(r"^(?:#.*\n)*TESTS =(?:.*\\\n)*.*\n\n?", "", text, flags=re.M)
+    text = re.sub(r"^test:.*\n(?:\t.*\n)*", _TEST_RULE, text, flags=re.M)
+    text = re.sub(
+        r"^##@ .*\n(?![\s\S]*: .*##)", "", text, flags=re.M
+    )  # a heading of `make help` without targets
     word = re.compile(rf" (?:{_DEAD_TARGETS})(?=[ :]|$)")
     text = re.sub(r"^(?:COMMANDS =.*|[a-z][a-z -]*:)", lambda line: word.sub("", line[0]), text, flags=re.M)
     return re.sub(r"^(homework:.*##).*", r"\1 Grade your solution (see README.md)", text, flags=re.M)
 
 
-def _guide(text: str, stubs: Mapping[str, str]) -> str:
-    """Remove the assignments that are not handed out from docs/guides/homework.md."""
-    if "register" not in stubs:
-        text = _without_section(text, "A protocol of your own")
-    row = re.compile(r"^\| \[(\w+)\]\(\.\./\.\./homework/.*\n", re.M)
-    listed = row.findall(text)
-    own = "".join(
-        f"| [{name}](../../{path}) | | See the text at the top of the file. | |\n"
-        for name, path in stubs.items()
-        if name not in listed
-    )
-    text = row.sub(lambda line: (line[0] if line[1] in stubs else "") + own * (line[1] == listed[-1]), text)
-    if "quorum" in stubs:
-        return text
-    return re.sub(r'(OPTIONS="?)quorum\b', lambda command: command[1] + next(iter(stubs)), text)
+def _write_command_reference(folder: Path) -> None:
+    """Generate the page again from the handout's own Makefile and assignments, or else leave it out."""
+    command = sys.executable, "-B", "-m", "docs.generate.commands"
+    environment = os.environ | {"PYTHONPATH": str(folder.resolve())}
+    run = subprocess.run(command, cwd=folder, env=environment, capture_output=True, check=False)
+    if run.returncode:
+        (folder / _COMMAND_REFERENCE).unlink(missing_ok=True)
+        cause = run.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+        print(f"left out of the handout: {_COMMAND_REFERENCE} cannot be generated ({cause})", file=sys.stderr)
 
 
-def _without_section(text: str, heading: str) -> str:
-    """Remove a section of the second or third level, together with its subsections."""
-    for marks, next_heading in (("##", "## "), ("###", "###? ")):
-        text = re.sub(
-            rf"^{marks} {re.escape(heading)}\n.*?(?=^{next_heading}|\Z)", "", text, flags=re.M | re.S
-        )
-    return text
-
-
-def _without_missing_parts(text: str) -> str:
-    """Remove the sections, sentences, table rows and command lines that need something that is missing."""
-    for heading in (*_SECTIONS_LEFT_OUT, *_CLUSTER_TEST_SECTION.findall(text)):
-        text = _without_section(text, heading)
-    blocks = []
-    for block in text.removesuffix("\n").split("\n\n"):
-        is_prose = not block.startswith("|") and "```" not in block
-        # Each part keeps the white space before it, so that a list item stays on its own line.
-        boundary = r"(?<=\.)(?=\s)|(?=\n- )" if is_prose else r"(?=\n)"
-        parts = [part for part in re.split(boundary, block) if not _MISSING.search(part)]
-        kept = "".join(parts)
-        if kept == block:
-            blocks.append(block)
-        elif _EMPTY_CODE_BLOCK.fullmatch(kept.strip()):
-            if blocks[-1].endswith(":"):  # this paragraph introduces the commands
-                blocks.pop()
-        elif kept.strip():
-            blocks.append(kept.strip())
-    return "\n\n".join(blocks) + "\n"
-
-
-def _live_link(page: Path, link: re.Match[str]) -> str:
-    """Keep only the words of a link whose file or heading is not in the handout."""
-    target = page.parent / link[2] if link[2] else page
-    if not target.exists():
-        return link[1]
-    if not link[3] or target.suffix != ".md":
+def _live_link(page: Path, archived: Collection[Path], link: re.Match[str]) -> str:
+    """Return a link that works in the handout, or only its words if the handout lacks its file."""
+    if link["words"] is None:
         return link[0]
-    text = target.read_text(encoding="utf-8")
+    target = page.parent / unquote(link["path"]) if link["path"] else page
+    if not target.exists():
+        note = f" ({'page' if target.suffix == '.md' else 'file'} not in this handout)"
+        return link["words"] + ("" if target.resolve() in archived else note)
+    if not link["anchor"] or target.suffix != ".md" or link["anchor"] in _anchors(target):
+        return link[0]
+    return f"[{link['words']}]({link['path']})" if link["path"] else link["words"]
+
+
+def _anchors(page: Path) -> set[str]:
+    text = page.read_text(encoding="utf-8")
     headings = re.findall(r"^#+ (.*)", text, re.M)
     anchors = {"#" + re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
-    anchors |= {f"#{name}" for name in re.findall(r'<a id="(.*?)">', text)}
-    return link[0] if link[3] in anchors else link[1]
+    return anchors | {f"#{name}" for name in re.findall(r'<a id="(.*?)">', text)}

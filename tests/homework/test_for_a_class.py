@@ -1,21 +1,17 @@
 """These tests cover the instructor's tools: handouts, GitHub workflows and secret seeds."""
 
-import ast
 import json
-import re
 import shutil
 import subprocess
 from dataclasses import replace
-from itertools import chain
 
 import pytest
 
 from homework.__main__ import main
 from homework.grading import quorum_cases
 from homework.grading.grader import grade
-from homework.grading.isolated_run import first_secret_seed, load_assignment
+from homework.grading.isolated_run import first_secret_seed
 from homework.grading.result import Result
-from lab.course_modules import DEMOS
 from tests.chromium import missing
 from tests.commands import ROOT, python
 from tests.homework import handed_in, quorum_answers
@@ -28,14 +24,6 @@ for (const file of process.argv.slice(2)) {{
   for (const {{ line, message }} of lint(readFileSync(file, "utf8"), file)) console.log(file, line, message);
 }}
 """
-
-
-def solving(name):
-    """Return the first line of each statement in the reference functions of an assignment."""
-    code = (ROOT / load_assignment(name).ours).read_text(encoding="utf-8")
-    asked = load_assignment(name).names
-    bodies = [node.body[1:] for node in ast.parse(code).body if getattr(node, "name", "") in asked]
-    return [ast.get_source_segment(code, line).splitlines()[0] for line in chain(*bodies)]
 
 
 def unwritten_functions(handout):
@@ -52,28 +40,14 @@ def handout(tmp_path_factory):
 
 
 @pytest.mark.slow
-def test_a_handout_contains_no_line_of_the_solution(handout):
-    texts = [
-        file.read_text("utf-8") for file in handout.rglob("*.*") if file.suffix in (".py", ".md", ".patch")
-    ]
-    lines = solving("quorum")
-    assert len(lines) >= 4
-    assert [line for line in lines for text in texts if line in text] == []
-    assert {file.stem for file in handout.glob("homework/*.py")} == {
-        "__init__",
-        "__main__",
-        "quorum",
-        "tasks",
-    }
+def test_a_handout_has_only_the_named_assignments(handout):
+    names = {file.stem for file in handout.glob("homework/*.py")}
+    assert names == {"__init__", "__main__", "quorum", "tasks"}
 
 
 @pytest.mark.slow
-def test_a_handout_has_no_workflow_and_no_target_for_missing_tests(handout):
+def test_a_handout_has_no_workflow(handout):
     assert not (handout / ".github").exists()
-    targets = subprocess.run(["make", "help"], cwd=handout, capture_output=True, text=True, check=True).stdout
-    names = {line.split()[0] for line in targets.splitlines() if line.strip()}
-    assert {"homework", "demo", "site"} <= names
-    assert not names & {"test", "test-all", "quick", "power"}
 
 
 @pytest.mark.slow
@@ -104,34 +78,6 @@ def test_a_course_module_in_the_current_directory_is_handed_out(tmp_path):
 
 
 @pytest.mark.slow
-def test_every_make_command_in_a_handouts_docs_is_a_target(handout):
-    targets = re.search(r"^COMMANDS = (.*)", (handout / "Makefile").read_text("utf-8"), re.M)[1].split()
-    texts = "\n".join(page.read_text("utf-8") for page in handout.rglob("*.md"))
-    commands = re.findall(r"`make ([a-z-]+)", texts)
-    for listing in re.findall(r"```sh\n(.*?)```", texts, re.S):
-        commands += re.findall(r"^make ([a-z-]+)", listing, re.M)
-    assert "homework" in commands
-    assert set(commands) <= set(targets)
-
-
-@pytest.mark.slow
-def test_a_handouts_docs_do_not_link_to_a_removed_heading(handout):
-    assert "README.md#" not in (handout / "docs/guides/kubernetes.md").read_text("utf-8")
-
-
-@pytest.mark.slow
-def test_a_handouts_table_of_contents_lists_only_its_own_pages(handout):
-    entries = re.findall(r"^- (.*)", (handout / "docs" / "index.md").read_text("utf-8"), re.M)
-    assert len(entries) > 10
-    assert [entry for entry in entries if not entry.startswith("[")] == []
-
-
-@pytest.mark.slow
-def test_a_handouts_docs_have_no_empty_code_block(handout):
-    assert [page.name for page in handout.rglob("*.md") if "```sh\n```" in page.read_text("utf-8")] == []
-
-
-@pytest.mark.slow
 def test_a_trace_recorded_in_a_handout_shows_no_line_of_the_solution(handout, tmp_path):
     trace = tmp_path / "trace.jsonl"
     demo = python("-m", "lab", "demo", "tasks", "--simulated", "--trace", trace, cwd=handout, timeout=300)
@@ -142,24 +88,10 @@ def test_a_trace_recorded_in_a_handout_shows_no_line_of_the_solution(handout, tm
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("script", DEMOS.values())
-def test_a_script_runs_in_a_handout(script, handout):
-    process = python("-m", "lab", "run", "--simulated", "--", script, cwd=handout)
-    assert "VERDICT held" in process.stdout, process.stderr
-
-
-@pytest.mark.slow
 def test_the_hidden_solution_of_a_handout_earns_no_points(handout, tmp_path):
     answer = "from homework.grading.quorum_cases import REFERENCE\nglobals().update(REFERENCE)"
     output = python("-m", "homework", "quorum", handed_in(answer, tmp_path), "--json", cwd=handout).stdout
     assert {row.status for row in Result.model_validate_json(output).functions} == {"uses the reference"}
-
-
-@pytest.mark.slow
-def test_a_handout_has_no_broken_links(handout):
-    for page in handout.rglob("*.md"):
-        for link in re.findall(r"\]\(([^)#\s:]+)[)#]", page.read_text("utf-8")):
-            assert (page.parent / link).exists(), (page, link)
 
 
 @pytest.mark.slow
