@@ -103,7 +103,9 @@ class _OwnModules:
 
 def _location(spec: ModuleSpec | None) -> str | None:
     """Return the file of a module, or the first folder of a package that has no ``__init__.py``."""
-    return spec and (spec.origin or next(iter(spec.submodule_search_locations or ()), None))
+    if spec is None:
+        return None
+    return spec.origin or next(iter(spec.submodule_search_locations or ()), None)
 
 
 def _hooks() -> list[_OwnModules]:
