@@ -1,9 +1,11 @@
-"""These tests check that the lesson plan agrees with the course site, and fits its minutes."""
+"""These tests check that the lesson plan agrees with the scripts and the course site, and fits its minutes."""
 
 import re
 import tomllib
 
+from lab.course_modules import DEMOS
 from tests.commands import ROOT
+from tests.docs.pages import blocks
 
 PLAN = (ROOT / "docs" / "teaching" / "lesson-plan.md").read_text(encoding="utf-8")
 ROWS = [
@@ -27,11 +29,24 @@ def test_an_objective_names_a_minute_at_which_an_activity_begins():
     assert minutes <= set(SLOTS)
 
 
-def test_each_protocols_demo_has_one_minute_and_three_for_each_of_its_acts():
+def test_each_chapter_has_its_script_with_pauses_or_else_its_tour():
+    scripts = re.findall(r"^DEMO_PAUSE=1 make demo (\w+)$", PLAN, flags=re.M)
+    tours = re.findall(r'^make tour OPTIONS="(\w+) ', PLAN, flags=re.M)
+    assert scripts == list(DEMOS)
+    assert scripts + tours == [one["demo"] for one in course("chapters", "chapter") if "demo" in one]
+
+
+def test_the_edit_deletes_a_line_of_the_quorum_scripts_read():
+    (edit,) = (block.text for block in blocks("docs/teaching/lesson-plan.md") if block.kind == "diff")
+    read = (ROOT / DEMOS["hard"]).read_text(encoding="utf-8").split("def quorum_read")[1].split("def ")[0]
+    assert edit.removeprefix("-") in read.splitlines()
+
+
+def test_a_tour_has_one_minute_and_three_for_each_of_its_acts():
     acts = dict(re.findall(r'OPTIONS="(\w+) --step --acts ([\d,]+)"', PLAN))
-    assert set(acts) == {one["demo"] for one in course("chapters", "chapter") if "demo" in one}
+    assert acts
     for (start, text), end in zip(SLOTS.items(), [*list(SLOTS)[1:], 50], strict=True):
-        demo = re.search(r"The `(\w+)` tour", text)
+        demo = re.search(r"The `(\w+)` \[tour", text)
         numbers = acts.pop(demo[1]).split(",") if demo else []
         assert re.findall(r"\(act (\d+)\)", text) == numbers
         assert end - start >= 1 + 3 * len(numbers)
