@@ -1,4 +1,4 @@
-"""These tests check that the lesson plan agrees with the scripts and the course site, and fits its minutes."""
+"""These tests check the lesson plan against the scripts, the course site and its own minutes."""
 
 import re
 import tomllib

@@ -90,7 +90,7 @@ try {
 // -- a pod's colour and number (letters belong to the lesson's answers): by the number that ends its name, or by the replica that it hosts --
 
 const COLOURS = 8;
-const FORMER = { number: Number.MAX_SAFE_INTEGER, letter: "×", colour: COLOURS }; // a pod that has been replaced
+const FORMER = { number: Number.MAX_SAFE_INTEGER, letter: "–", colour: COLOURS }; // a pod that has been replaced
 let numbers = new Map(); // pod -> its number, for the pods that have a card
 
 const numberInName = (pod) => Number(/-(\d\d?)$/.exec(pod)?.[1]);
@@ -111,7 +111,7 @@ export function numberPods(live, away) {
   for (const element of document.querySelectorAll("[data-look]")) {
     const { letter, colour } = lookOf(element.dataset.look);
     element.className = element.className.replace(/\bc\d\b/, `c${colour}`);
-    if (/^(\d+|×)$/.test(element.textContent)) element.textContent = letter;
+    if (/^(\d+|–)$/.test(element.textContent)) element.textContent = letter;
   }
   return true;
 }

@@ -48,7 +48,7 @@ export class Pods {
       };
       const role = h("p", "role");
       const trouble = h("p", "trouble");
-      const element = h("li", "card", h("div", "who", badge(name), h("h3", { title: name }, shortName(name)), role),
+      const element = h("li", "card", h("div", "who", badge(name), h("h3", { title: name }, h("bdi", {}, shortName(name))), role),
         h("dl", {}, ...["hosts", "chunk_size", "doing"].map(row)), trouble);
       card = { element, fields, role, trouble, gone: false };
       this.cards.set(name, card);

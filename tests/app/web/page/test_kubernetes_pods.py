@@ -67,7 +67,7 @@ def test_the_work_of_a_replaced_pod_is_not_credited_to_its_successor(page):
 
     show(page, five([NEW, *NAMES[1:]]))
 
-    assert page.text_content("#lanes .badge") == "×"
+    assert page.text_content("#lanes .badge") == "–"
 
 
 def test_a_jobs_value_is_readable_outside_a_classroom(page):
