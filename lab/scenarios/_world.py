@@ -200,12 +200,19 @@ class World:
         if not self.is_quiet():
             return "a message still waits"
         for name in names:
+            if fault := self._lasting_fault([name]):
+                return fault
+            if self._participants[name].process.is_pausing:
+                return f"{name} pauses until `time out {name}`"
+        return ""
+
+    def _lasting_fault(self, names: Iterable[str]) -> str:
+        """Return the fault that keeps one of these processes from catching up, or "" if there is none."""
+        for name in names:
             if not self.is_up(name):
                 return f"{name} is down"
             if self.is_isolated(name):
                 return f"{name} is cut off"
-            if self._participants[name].process.is_pausing:
-                return f"{name} pauses until `time out {name}`"
         return ""
 
     def shorten_ids(self, text: str) -> str:

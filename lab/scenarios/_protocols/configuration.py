@@ -185,7 +185,7 @@ class EventualProtocol(Protocol):
         count = pluralize(len(writes(history.operations)), "update")
         replicas = "both replicas have" if len(names) > 1 else f"replica {names[0]} has"
         held = f"no acknowledged update was lost, and {replicas} the latest configuration ({count})"
-        return worst([Verdict("held", held), *self._stale_replicas(names, current)])
+        return worst([Verdict("held", held), *self._stale_replicas(current)])
 
     def _wrong_settings(self, history: History, current: Mapping[str, Any]) -> Iterator[Verdict]:
         """Yield the violations in ZooKeeper's configuration. No later message can undo them."""
@@ -204,10 +204,13 @@ class EventualProtocol(Protocol):
                 stored = f"ZooKeeper has stored {quoted(key)} = {quoted(value)}"
                 yield violated(f"{stored}, although that update was refused or never made")
 
-    def _stale_replicas(self, names: Iterable[str], current: Mapping[str, Any]) -> Iterator[Verdict]:
-        for name in names:
-            if (copy := _settings(self._replicas[name].copy.value)) != current:
-                held = f"replica {name} holds {_text(copy)} and ZooKeeper holds {_text(current)}"
+    def _stale_replicas(self, current: Mapping[str, Any]) -> Iterator[Verdict]:
+        """Compare all replicas with ZooKeeper. One that is down counts with the copy that it held last."""
+        for name in _REPLICAS:
+            copy = _settings(self._replicas[name].copy.value) if name in self._replicas else {}
+            if copy != current:
+                verb = "holds" if self.world.is_up(name) else "last held"
+                held = f"replica {name} {verb} {_text(copy)} and ZooKeeper holds {_text(current)}"
                 if reason := self.world.why_unsettled([name]):
                     yield Verdict("in doubt", f"{held}, which may still change, because {reason}")
                 else:

@@ -278,11 +278,9 @@ class PairProtocol(Protocol):
                 "held", f"no acknowledged write is missing, and no refused write is stored ({counts})"
             )
         for name, value in copies:
-            if name == self._epoch().backup:
+            if reason := self.world.why_unsettled([name]):  # a fault may have cost it the backup's role
                 copy = f"{name} still has a copy of the refused {value}"
-                return Verdict(
-                    "in doubt", f"{copy}, and may yet delete it: {self.world.why_unsettled([name])}"
-                )
+                return Verdict("in doubt", f"{copy}, and may yet delete it: {reason}")
         left = ", ".join(f"{value} on {name}'s disk" for name, value in copies)
         checked = f"no acknowledged write is missing, and no refused write is committed ({counts})"
         return Verdict("held", f"{checked}; left over from a refused write: {left}")

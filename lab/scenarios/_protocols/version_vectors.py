@@ -274,19 +274,18 @@ class CausalProtocol(Protocol):
         return replace(worst([verdict, convergence]), sentence=f"{verdict.sentence}; {convergence.sentence}")
 
     def _convergence(self) -> Verdict:
-        """Compare the replicas that are running."""
-        if not self.world.is_quiet():
+        """Compare all replicas. One that is down keeps its values, so its crash settles no difference."""
+        world = self.world
+        fault = world._lasting_fault(_REPLICAS)  # noqa: SLF001
+        if not (fault or world.is_quiet()):
             return Verdict("held", "the replicas are compared only when no message waits")
-        names = list(filter(self._is_serving, _REPLICAS))
-        if len(names) < 2:
-            return Verdict("held", "too few replicas are running to compare them")
-        for pair in pairwise(names):
+        for pair in pairwise(_REPLICAS):
             if self._contents(pair[0]) != self._contents(pair[1]):
                 held = " and ".join(f"{one} holds {' '.join(self._values(one))}" for one in pair)
-                if reason := self.world.why_unsettled(_REPLICAS):
+                if reason := fault or world.why_unsettled(_REPLICAS):
                     return Verdict("in doubt", f"{held}, which may still change, because {reason}")
                 return Verdict("violated", f"the replicas do not converge: no message waits, but {held}")
-        return Verdict("held", f"replicas {', '.join(names[:-1])} and {names[-1]} hold the same values")
+        return Verdict("held", "replicas 1, 2 and 3 hold the same values")
 
 
 def _vector(vector: Sequence[int]) -> str:

@@ -45,6 +45,7 @@ class Referee:
         keys = re.search(r"keys=(\w+)", first_line)
         self.first_key = keys[1] if keys else self.FIRST_KEY
         self.state = state
+        self.last_held = dict(state)  # a replica of `eventual` shows no copy while it is down
         self.is_broken = False
         self.operations = []
         self.clock = count()
@@ -55,6 +56,7 @@ class Referee:
     def see(self, move, lines, state, versions):
         """Follow a move. ``versions`` has the order of the writes, by key and value."""
         self.state = state
+        self.last_held |= {name: text for name, text in state.items() if text != "[down]"}
         if found := re.match(r"([A-Z]) (reads|writes|sets) ?(.*)", re.sub(r" (via|at) .*", "", move)):
             op = "read" if found[2] == "reads" else "write"
             self.operations.append(Operation(found[1], op, *self.subject(op, found[3]), next(self.clock)))
@@ -84,11 +86,11 @@ class Referee:
         return [one for one in self.operations if (one.op, one.outcome) == (op, outcome)]
 
     def values(self, name):
-        text = re.sub(r"\[.*?\]|\(.*", "", self.state[name])  # without timestamps and vectors
+        text = re.sub(r"\[.*?\]|\(.*", "", self.last_held[name])  # without timestamps and vectors
         return dict(re.findall(r"(?:(\w+)=)?(\w+)", text))
 
     def agree(self, names):
-        copies = [self.values(name) for name in names if "[down]" not in self.state[name]]
+        copies = [self.values(name) for name in names]
         return all(copy == copies[0] for copy in copies)
 
     def is_safe(self):
@@ -156,7 +158,8 @@ class Pair(Referee):
 
     def is_complete(self):
         refused = self.select("write", "refused")
-        return not any("[backup" in text for write in refused for text in self.holders(write))
+        holders = [text for write in refused for text in self.holders(write)]
+        return not any(word in text for text in holders for word in ("[backup", "[down", "isolated"))
 
 
 REFEREES = {"quorum": Quorum, "causal": Causal, "eventual": Eventual, "pair": Pair}

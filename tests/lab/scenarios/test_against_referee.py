@@ -53,6 +53,7 @@ class RefereedGame:
             assert not referee.is_complete(), as_file(game)
         elif self.outcome == "held" and not referee.is_complete():
             assert game.waiting(), as_file(game)
+            assert not any("[down]" in text for text in step.state.values()), as_file(game)
             assert "compared only when no message waits" in step.verdict.sentence, as_file(game)
 
     def play_randomly(self, attack, seed):

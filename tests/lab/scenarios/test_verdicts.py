@@ -53,6 +53,33 @@ def test_a_difference_that_can_still_heal_is_in_doubt(scenario, reason, remedy):
     assert verdict(f"{scenario}; {remedy}").outcome == "held"
 
 
+@pytest.mark.parametrize(
+    "scenario",
+    [
+        "causal; A writes blue at 1; 1 -> 2; crash 1",
+        "causal; A writes blue at 1; crash 1",
+        "causal; crash 3; A writes blue at 1; run",
+        "eventual follower=1; isolate 1; A sets colour=blue; run",
+        "eventual; crash 2; A sets colour=blue; run",
+        f"pair; {REFUSAL}",
+        f"pair members=PBC; {REFUSAL}",
+    ],
+)
+def test_no_further_fault_turns_in_doubt_into_held(scenario):
+    first_line, *moves = scenario.split("; ")
+    with Game(first_line) as game:
+        assert [game.play(move) for move in moves][-1].verdict.outcome == "in doubt"
+        faults = [one.text for one in game.legal_moves() if one.text.startswith(("crash", "expire"))]
+        for fault in faults:
+            assert game.play(fault).verdict.outcome == "in doubt", (fault, game.position.verdict)
+            game.undo()
+    assert faults
+
+
+def test_a_crash_after_the_replicas_have_converged_changes_no_verdict():
+    assert verdict("causal; A writes blue at 1; run; crash 1; crash 2").outcome == "held"
+
+
 def test_a_lost_update_is_a_violation_before_the_replicas_hear_of_it():
     found = verdict("eventual naive; A sets colour=blue; A <-> zk; B sets shape=round via zk; A -> zk")
     assert (found.outcome, [one.value for one in found.witness]) == ("violated", ["round"])
