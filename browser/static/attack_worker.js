@@ -9,9 +9,24 @@
  * @typedef {{run: (order: object, hear: (news: News) => void) => Promise<Connection>}} Python see python.js
  */
 
-// Python stops most endless loops itself. These limits, in seconds, are for the others, and allow for a slow phone.
-const LIMITS_S = { load: 120, search: 180, position: 30 };
+// Python stops most endless loops itself, by counting lines. These limits are for the others, such as a loop that catches
+// every exception. They are seconds for which the student watches one request run, and allow for a slow phone.
+const LIMITS_S = { load: 120, search: 180, position: 60 };
 const TOO_LONG = "Your code did not finish, so it was stopped. Does it loop forever?";
+
+/**
+ * Calls a function when the page has been in sight for so many seconds. A browser may freeze the worker of a hidden tab,
+ * and a device may sleep, so this counts the ticks of a timer and reads no clock.
+ * @param {number} seconds
+ * @param {() => void} onEnd
+ * @returns {number} the timer, for `clearInterval`
+ */
+function afterVisibleSeconds(seconds, onEnd) {
+  let left = seconds;
+  return setInterval(() => {
+    if (!document.hidden && --left === 0) onEnd();
+  }, 1000);
+}
 
 export class AttackWorker {
   #python;
@@ -41,9 +56,9 @@ export class AttackWorker {
   call(method, ...given) {
     const result = this.#queue.then(async () => {
       const connection = await (this.#connection ??= this.#connect());
-      const timer = setTimeout(() => this.stop(TOO_LONG), LIMITS_S[method] * 1000);
+      const timer = afterVisibleSeconds(LIMITS_S[method], () => this.stop(TOO_LONG));
       connection.tell(JSON.stringify([method, ...given]));
-      return this.#nextReply().finally(() => clearTimeout(timer));
+      return this.#nextReply().finally(() => clearInterval(timer));
     });
     this.#queue = result.catch(() => {}); // the caller gets the error
     return result;

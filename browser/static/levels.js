@@ -151,9 +151,9 @@ function showSizes() {
 
 async function save() {
   const text = `# ${level.title}: ${level.goal}\n${await sources.get(variant)?.scenario(game.moves)}`;
+  // The address is never revoked, because a browser may ask where to save the file before it reads the address.
   const address = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
   element("a", { href: address, download: `${level.id}.txt` }).click();
-  setTimeout(() => URL.revokeObjectURL(address), 60_000);
 }
 
 function showTexts() {

@@ -30,7 +30,7 @@ from lab.unified_diff import Mismatch, hunks_by_file, patched
 _BUILT_IN = Path(__file__).with_name("_protocols")
 # The packages that a variant gets its own copy of, because they have a protocol's code or refer to it.
 _COPIED = ("app.consistency", "app.cluster", "app.harness", "app.demo", "lab.scenarios._protocols")
-_IMPORT_LIMIT_S = 20.0  # of processor time; a browser needs a few seconds
+_IMPORT_LIMIT_S = 20.0  # of processor time
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +120,7 @@ def _with_solution(moves: str, solution: Path, folder: Path | None) -> Code:
 
 @contextmanager
 def _loading(patch: str = "", file: str | None = None) -> Iterator[None]:
-    """Limit the time of a block that loads a patch or a solution's file, and explain its failure."""
+    """Limit the work of a block that loads a patch or a solution's file, and explain its failure."""
     variant = file or f"patch={patch}"
     try:
         with Sandbox(file).entered(_IMPORT_LIMIT_S):

@@ -56,6 +56,7 @@ class StillHub(clock.Hub):
         steps: The number of timers that have fired.
         id_names: A short name for each id that was drawn, by the id's first eight digits.
         errors: The exceptions that ended a green thread, or that the code has logged.
+        fatal_errors: The kinds of exception that end a move at once, even in a pool's green thread.
     """
 
     def __init__(self) -> None:
@@ -64,6 +65,7 @@ class StillHub(clock.Hub):
         self.steps = 0
         self.id_names: dict[str, str] = {}
         self.errors: list[BaseException] = []
+        self.fatal_errors: tuple[type[BaseException], ...] = ()
         self._ids: dict[str, int] = {}
         self._ready: deque[tuple[Any, Any]] = deque()
         self._soon: deque[tuple[float, Any, Process]] = deque()

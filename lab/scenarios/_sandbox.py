@@ -11,6 +11,7 @@ import signal
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
@@ -56,6 +57,8 @@ def _during_moves(real: Callable[..., Any], simulated: Callable[..., Any]) -> Ca
 
 def _note_error(error: BaseException | None = None) -> None:
     if (hub := _current_hub()) and (error := error or sys.exception()):
+        if isinstance(error, hub.fatal_errors):
+            raise error
         hub.errors.append(error)
 
 
@@ -87,7 +90,7 @@ class Sandbox:
 
     Args:
         untested_file: The name of a student's file. Where the system has no timer signal, an endless loop
-            is noticed only in this file.
+            is noticed only in this file, by the number of lines that it runs.
 
     Attributes:
         hub: The world's event loop.
@@ -104,7 +107,8 @@ class Sandbox:
         """Run a block in the world's surroundings.
 
         Args:
-            limit_s: The processor time after which the block raises ``NeverEnds``.
+            limit_s: The processor time after which the block raises ``NeverEnds``, where the system has a
+                timer signal.
         """
         replacements = _REPLACEMENTS | {(_THREAD_STATE, "hub"): self.hub, (hooks, "tracer"): self._tracer}
         originals = [(owner, name, getattr(owner, name, _MISSING)) for owner, name in replacements]
@@ -113,7 +117,7 @@ class Sandbox:
             for (owner, name), value in replacements.items():
                 setattr(owner, name, value)
             random.setstate(self._random_state)
-            with self._time_limit(limit_s or MOVE_LIMIT_S):
+            with self._loop_limit(limit_s or MOVE_LIMIT_S):
                 yield
         finally:
             self._tracer, self._random_state = hooks.tracer, random.getstate()
@@ -124,17 +128,17 @@ class Sandbox:
                 else:
                     setattr(owner, name, value)
 
-    def _time_limit(self, limit_s: float) -> AbstractContextManager[None]:
+    def _loop_limit(self, limit_s: float) -> AbstractContextManager[None]:
         if _HAS_TIMER_SIGNAL and threading.current_thread() is threading.main_thread():
             return _with_timer_signal(self.hub, limit_s)
         if self._untested_file is not None:
-            return _checking_each_line(self._untested_file, limit_s)
+            return _counting_lines(self.hub, self._untested_file)
         return nullcontext()
 
 
-def _too_long(limit_s: float, frame: FrameType | None) -> NeverEnds:
+def _too_long(limit: str, frame: FrameType | None) -> NeverEnds:
     where = f", at {Path(frame.f_code.co_filename).name} line {frame.f_lineno}" if frame else ""
-    return NeverEnds(f"the code was still running after {limit_s:g} s{where}")
+    return NeverEnds(f"the code was still running after {limit}{where}")
 
 
 @contextmanager
@@ -144,10 +148,10 @@ def _with_timer_signal(hub: StillHub, limit_s: float) -> Iterator[None]:
 
     def stop(_: int, frame: FrameType | None) -> None:
         if getcurrent() in (caller, hub.greenlet):
-            raise _too_long(limit_s, frame)
+            raise _too_long(f"{limit_s:g} s", frame)
         # The loop may catch every exception, so leave its thread instead of raising one there.
         _abandoned.append(getcurrent())
-        hub.greenlet.throw(_too_long(limit_s, frame))
+        hub.greenlet.throw(_too_long(f"{limit_s:g} s", frame))
 
     handler = signal.signal(signal.SIGVTALRM, stop)
     signal.setitimer(signal.ITIMER_VIRTUAL, limit_s, limit_s)
@@ -159,24 +163,19 @@ def _with_timer_signal(hub: StillHub, limit_s: float) -> Iterator[None]:
 
 
 @contextmanager
-def _checking_each_line(file: str, limit_s: float) -> Iterator[None]:
-    """Raise ``NeverEnds`` in the first line of ``file`` that runs after this much processor time.
+def _counting_lines(hub: StillHub, file: str) -> Iterator[None]:
+    """Raise ``NeverEnds`` when a call into ``file`` has run as many lines as the grader allows.
 
-    The exception is raised only once. A trace function cannot leave its green thread, because Python would
-    then never call a trace function again.
+    A call stays suspended between two moves, and a browser's only clock runs on meanwhile. A limit in
+    seconds would therefore count the player's thinking.
     """
-    until_s = time.process_time() + limit_s
+    from homework.grading._call_limits import EndlessLoop, limited_calls  # only a solution needs this layer
 
-    def trace(frame: FrameType, *_: object) -> Any:
-        if frame.f_code.co_filename != file:
-            return None
-        if time.process_time() > until_s:
-            raise _too_long(limit_s, frame)
-        return trace
-
-    before = sys.gettrace()
-    sys.settrace(trace)
+    hub.fatal_errors = (EndlessLoop,)  # Python stops counting after the first, so no other thread may go on
     try:
-        yield
-    finally:
-        sys.settrace(before)
+        with limited_calls(Path(file)):
+            yield
+    except EndlessLoop as error:
+        frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+        own = [frame for frame in frames if frame.f_code.co_filename == file]
+        raise _too_long(str(error), own[-1]) from None

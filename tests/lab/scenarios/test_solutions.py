@@ -1,6 +1,7 @@
 """These tests run students' solutions in a game, including solutions that fail or never end."""
 
 import importlib
+import re
 import sys
 import time
 
@@ -95,6 +96,43 @@ def test_an_endless_loop_ends_the_move_which_can_be_undone(loop, has_timer, solu
             game.play("crash 1")
         game.undo()
         assert game.play("B -> 1").events == ("B -> 1: what do you have?",)
+
+
+@pytest.fixture
+def without_timer_signal(monkeypatch):
+    """Limit the code as a browser and Windows do."""
+    monkeypatch.setattr(_sandbox, "_HAS_TIMER_SIGNAL", False)
+
+
+@pytest.mark.parametrize(
+    ("name", "operation"), [("eventual", "A sets colour=blue"), ("register", "A writes blue")]
+)
+def test_a_call_that_waits_for_the_player_has_no_time_limit(
+    name, operation, solution, without_timer_signal, monkeypatch
+):
+    """In a browser, even the processor's clock runs on between two moves."""
+    first_line, text = RIGHT[name]
+    with Game(first_line, solution=solution(text)) as game:
+        game.play(operation)
+        an_hour_later = time.process_time() + 3600
+        monkeypatch.setattr(time, "process_time", lambda: an_hour_later)
+        assert game.play("run").verdict.outcome == "held"
+
+
+@pytest.mark.parametrize(("function", "move"), [("newest", "B reads via 1 2"), ("adopts", "A writes blue via all")])
+def test_counting_lines_names_the_line_of_an_endless_loop(function, move, solution, without_timer_signal):
+    """The function ``adopts`` runs in a green thread for each replica."""
+    text = f"{quorum_answers.RIGHT}\ndef {function}(*_):\n    while True:\n        pass\n"
+    game = played("quorum", move, solution=solution(text))
+    last = len(text.splitlines())
+    assert re.search(f" steps, at mine.py line ({last - 1}|{last})$", game.position.verdict.sentence)
+
+
+def test_counting_lines_stops_a_loop_that_begins_in_a_later_move(solution, without_timer_signal):
+    text = "class Register:\n    def __init__(self, replicas): self.replicas = replicas\n"
+    text += "    def read(self):\n        self.replicas.read(2)\n        while True:\n            pass\n"
+    game = played("quorum", "B reads", "run", solution=solution(text))
+    assert re.search(" steps, at mine.py line [56]$", game.position.verdict.sentence)
 
 
 def test_endless_messages_end_the_move(solution):
