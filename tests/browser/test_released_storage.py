@@ -1,0 +1,69 @@
+"""These tests open the progress, drafts and game addresses from the sites of release 14.0 and later."""
+
+import json
+
+import pytest
+
+from tests.browser.pages import block_python
+from tests.commands import ROOT
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+# For each release, the parts that are finished now because they lacked only a level that has been merged.
+NEWLY_FINISHED = {"14.0": 3, "15.0": 0}
+
+
+@pytest.fixture(params=NEWLY_FINISHED)
+def release(request):
+    return request.param
+
+
+@pytest.fixture
+def recorded(release):
+    return json.loads((ROOT / "tests" / "released" / release / "site_storage.json").read_bytes())
+
+
+@pytest.fixture
+def visit(page, site, recorded):
+    """A function that opens an address in a browser with the recorded storage."""
+    block_python(page).goto(f"{site}/licences.txt")
+    page.evaluate("items => Object.assign(localStorage, items)", recorded["local_storage"])
+
+    def open_address(address):
+        page.goto(f"{site}/{address}")
+        return page
+
+    return open_address
+
+
+def test_finished_parts_stay_finished(visit, recorded, release):
+    done, _, rest = recorded["shown"]["progress"].partition(" ")
+    shown = visit("index.html").locator("#progress-text:visible").text_content()
+    assert shown == f"{int(done) + NEWLY_FINISHED[release]} {rest}"
+
+
+def test_the_answers_keep_their_scores(visit, recorded):
+    for chapter, score in recorded["shown"]["predict_scores"].items():
+        title = visit(f"{chapter}-predict.html").locator("#result-title:visible")
+        assert title.text_content() == f"{score} right"
+
+
+def test_a_right_answer_about_the_models_stays_right(visit, recorded):
+    (example,) = recorded["shown"]["right_examples"]
+    assert visit(f"models.html#{example}").locator("#score").text_content().startswith("✓ Right")
+
+
+def test_the_drafts_are_unchanged(visit, recorded):
+    for name, draft in recorded["shown"]["drafts"].items():
+        page = visit(f"homework.html?assignment={name}")
+        page.locator(".cm-content").wait_for()
+        with page.expect_download() as download:
+            page.locator("#save").click()
+        assert download.value.path().read_text(encoding="utf-8") == draft
+
+
+def test_each_address_of_a_game_shows_the_same_game(visit, recorded):
+    for game in recorded["games"]:
+        page = visit(game["address"])
+        assert page.locator("#game[data-status]").get_attribute("data-status") == game["status"], game
+        assert page.locator("#game .operation").all_text_contents() == game["history"]
