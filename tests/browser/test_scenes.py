@@ -94,7 +94,8 @@ class TestTheCourse:
         assert max(len(scene["steps"]) for scene in scenes) <= 12
 
     def test_every_scene_file_is_shown_once(self, scenes):
-        assert len(scenes) == len(list(steps.SCENES.iterdir()))
+        """Only a chapters.toml with the table `opening` shows opening.txt."""
+        assert len(scenes) == len([file for file in steps.SCENES.iterdir() if file.name != "opening.txt"])
 
     def test_every_sentence_is_short(self, scenes):
         sentences = [step["sentence"] for scene in scenes for step in scene["steps"]]

@@ -1,0 +1,39 @@
+"""These tests build the site from the chapters.toml and levels.toml of earlier releases."""
+
+import json
+import tomllib
+
+import pytest
+
+from browser.build import _course_files, chapters, levels, model_examples, pages, steps
+from tests.commands import ROOT
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+COURSES = {folder.parent.name: folder for folder in sorted(ROOT.glob("tests/released/*/course"))}
+
+
+@pytest.mark.parametrize("course", COURSES.values(), ids=COURSES)
+def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
+    course, built_site, tmp_path, monkeypatch
+):
+    """The levels that have not changed come from the cache that ``built_site`` has filled."""
+    monkeypatch.setattr(_course_files, "CHAPTERS_FILE", course / "chapters.toml")
+    monkeypatch.setattr(_course_files, "LEVELS_FILE", course / "levels.toml")
+    monkeypatch.setattr(chapters, "lessons", dict)  # a course module does not depend on the two files
+    levels.write_levels(tmp_path)
+    steps.write_recordings(tmp_path)
+    pages.write_html(tmp_path)
+    assert model_examples.examples()
+
+    def listed(name):
+        return tomllib.loads((course / f"{name}s.toml").read_text(encoding="utf-8"))[name]
+
+    def quoted(tables):
+        return {table["id"]: table.get("code", {}).get("line") for table in tables}
+
+    assert quoted(json.loads((tmp_path / "tab" / "levels.json").read_bytes())) == quoted(listed("level"))
+    for chapter in listed("chapter"):
+        for part in chapter.keys() & {"watch", "predict"}:
+            page = (tmp_path / f"{chapter['id']}-{part}.html").read_text(encoding="utf-8")
+            assert page.count('class="step"') == len(chapter[part])
