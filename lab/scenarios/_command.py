@@ -49,7 +49,8 @@ def _parser(program: str) -> Parser:
     code.add_argument(
         "--variant",
         metavar="NAME",
-        help="run this variant instead of the one in the first line: full, naive or the name of an exercise",
+        help="run this variant instead of the one in the first line: full (the correct version), naive or "
+        "the name of an exercise",
     )
     code.add_argument(
         "--solution", type=Path, metavar="FILE", help="run your solution of a homework assignment"
@@ -136,7 +137,9 @@ def write_recordings(game: Game, title: str, timeline: Path | None, trace_file: 
         return [*lines, f"timeline: no operations were recorded, so {timeline} was not written"]
     from app.viewer import Chapter, page  # most games draw no timeline, and this import is slow
 
-    chapter = Chapter(game.variant, game.history(), game.position.verdict, game.guarantee)
+    # An exercise's module runs the variant "full" on code that may be patched, so it is not called correct.
+    heading = game.first_line if game.variant == "full" else game.variant
+    chapter = Chapter(heading, game.history(), game.position.verdict, game.guarantee)
     try:
         timeline.write_text(page(title, [chapter], trace), encoding="utf-8", newline="\n")
     except OSError as error:

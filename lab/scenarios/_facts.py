@@ -45,7 +45,7 @@ class Copy:
     Attributes:
         value: The value, or "nothing".
         version: Its version, if it has one.
-        label: The kind of the version, unless it is the full version's counter and id.
+        label: The kind of the version, unless it is the correct version's counter and id.
     """
 
     value: str

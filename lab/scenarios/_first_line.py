@@ -10,7 +10,7 @@ from lab.scenarios._errors import ScenarioError
 
 _OPTION = re.compile(r"([A-Za-z][A-Za-z_-]*)(?:=([A-Za-z0-9_,-]{1,60}))?")
 _SHARED = {"patch": "", "follower": ""}
-# The options that choose another variant than the full version. off= and only= switch its guarantees.
+# The options that choose another variant than the correct version. off= and only= switch its guarantees.
 _VARIANTS = ("naive", "patch", "off", "only")
 
 

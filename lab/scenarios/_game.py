@@ -61,7 +61,7 @@ class Game:
     Args:
         first_line: The first line of a scenario, such as ``quorum patch=no_write_back initial=green``.
         variant: Replaces the variant in that line: "full", "naive" or the name of a patch.
-        solution: A student's file, which runs in place of the full version's code, in this process.
+        solution: A student's file, which runs in place of the correct version's code, in this process.
 
     Attributes:
         first_line: The first line, with the chosen variant.

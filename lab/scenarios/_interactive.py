@@ -25,7 +25,7 @@ _FIRST_LINES = {
 _COMMANDS = {
     "moves": "list the moves that are possible now (the Tab key completes them)",
     "undo, undo 3": "take back the last move, or the last three",
-    "compare full": "run your moves on another variant: full, naive or an exercise",
+    "compare full": "run your moves on the correct version; or name `naive` or an exercise",
     "save FILE": "write your moves to a scenario file",
     "new FIRST LINE": "begin another game; `new` alone begins this game again",
     "help, quit": "print this help; print the verdict and exit",

@@ -66,7 +66,7 @@ class LevelGame:
 
     Args:
         level: The rules.
-        solution: A student's file, which runs in place of the full version's code.
+        solution: A student's file, which runs in place of the correct version's code.
 
     Raises:
         ScenarioError: The game cannot start, or a move of the set-up is impossible.

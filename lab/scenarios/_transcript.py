@@ -1,5 +1,6 @@
 """This module plays a whole scenario, and puts what happened into words."""
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -12,6 +13,7 @@ from lab.scenarios._game import Game, Step
 
 # A move that delivers more messages than this only counts the rest.
 _MAX_EVENTS = 40
+_VARIANT_NAMES = {"full": "the correct version", "naive": "the naive version"}
 
 
 def start_game(scenario: Scenario, *, variant: str | None = None, solution: Path | None = None) -> Game:
@@ -117,6 +119,8 @@ def compare(game: Game, variant: str) -> list[str]:
     game.undo(len(moves))
     lines: list[str] = []
     with Game(game.first_line, variant=variant) as other:
+        first, second = (_VARIANT_NAMES.get(one.variant, one.variant) for one in (game, other))
+        both = f"{re.sub('^the ', 'The ', first)} and {second}"
         for number, move in enumerate(moves, 1):
             game.play(move)
             if len(other.steps) < number - 1:
@@ -124,22 +128,22 @@ def compare(game: Game, variant: str) -> list[str]:
             try:
                 other.play(move)
             except BadMove as refusal:
-                lines.append(f'With {other.variant}, move {number} ("{move}") is impossible: {refusal}.')
+                lines.append(f'With {second}, move {number} ("{move}") is impossible: {refusal}.')
                 continue
             ours = game._compared_facts(other.position.state)  # noqa: SLF001
             theirs = other._compared_facts(game.position.state)  # noqa: SLF001
             if ours != theirs and not lines:
-                lines.append(f'{game.variant} and {other.variant} first differ in move {number}, "{move}":')
-                lines += _only(game.variant, ours, theirs) + _only(other.variant, theirs, ours)
+                lines.append(f'{both} first differ in move {number}, "{move}":')
+                lines += _only(first, ours, theirs) + _only(second, theirs, ours)
         if game.variant == other.variant and not lines:
             return [
-                f"This game already runs the variant {game.variant}, so there is nothing to compare.",
+                f"This game already runs {first}, so there is nothing to compare.",
                 f"A comparison keeps the other options of the first line, which is `{game.first_line}`.",
                 "To try other options, begin a new game with them.",
             ]
-        lines = lines or [f"{game.variant} and {other.variant} do the same in every move."]
+        lines = lines or [f"{both} do the same in every move."]
         result = verdict_line(other).removeprefix("VERDICT ")
-        return [*lines, f"After move {len(other.steps)}, the verdict with {other.variant} is {result}"]
+        return [*lines, f"After move {len(other.steps)}, the verdict with {second} is {result}"]
 
 
 def _only(variant: str, facts: Sequence[Fact], others: Sequence[Fact]) -> list[str]:

@@ -36,7 +36,7 @@ _RECORD = re.compile(rf"{paths.JOBS}/(?P<value>[^/]+)(?:/(?P<part>backup_ack|out
 
 
 class PairProtocol(Protocol):
-    """The primary P and the backup B. The full version elects them, and further members can replace them.
+    """The primary P and the backup B. The correct version elects them, and further members can replace them.
 
     A value is also the id of its transaction.
     """

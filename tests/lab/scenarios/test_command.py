@@ -96,7 +96,7 @@ def test_a_trace_quotes_the_patched_code(play, tmp_path):
         ("naive_quorum", "full", "first differ in move 2"),
         ("naive_eventual", "full", "first differ in move 2"),
         ("clients_id", "full", "first differ in move 6"),
-        ("no_write_back", "no_write_back", "already runs the variant no_write_back"),
+        ("no_write_back", "no_write_back", "already runs no_write_back"),
     ],
 )
 def test_a_comparison_names_the_first_move_that_differs(name, variant, sentence, play):
@@ -107,12 +107,12 @@ def test_a_comparison_names_the_first_move_that_differs(name, variant, sentence,
 def test_a_comparison_does_not_blame_the_full_version_for_small_quorums(play):
     _, output = play(typed="quorum initial=green r=1 w=1\nA writes blue via 1\nB reads via 2\ncompare full\n")
     assert "keeps the other options of the first line" in output
-    assert "the verdict with full is violated" not in output
+    assert "the verdict with the correct version is violated" not in output
 
 
 def test_a_comparison_says_when_two_variants_do_the_same(play):
     _, output = play(typed="quorum patch=no_write_back\nA writes blue\ncompare full\n")
-    assert "no_write_back and full do the same in every move" in output
+    assert "no_write_back and the correct version do the same in every move" in output
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,6 @@ FILES = sorted(Path(__file__).with_name("protocols").glob("*.txt"))
 def test_a_scenario_gives_its_recorded_output(file, expected):
     scenario = Scenario.read(file)
     output = transcript(scenario)
-    # Regenerating the output must not be able to accept a violation in a full version.
+    # Regenerating the output must not be able to accept a violation in a correct version.
     assert f"VERDICT {'violated' if 'naive' in scenario.first_line else 'held'}: " in output, output
     expected(f"../lab/scenarios/protocols/{file.name}", output)

@@ -119,7 +119,9 @@ def test_a_call_that_waits_for_the_player_has_no_time_limit(
         assert game.play("run").verdict.outcome == "held"
 
 
-@pytest.mark.parametrize(("function", "move"), [("newest", "B reads via 1 2"), ("adopts", "A writes blue via all")])
+@pytest.mark.parametrize(
+    ("function", "move"), [("newest", "B reads via 1 2"), ("adopts", "A writes blue via all")]
+)
 def test_counting_lines_names_the_line_of_an_endless_loop(function, move, solution, without_timer_signal):
     """The function ``adopts`` runs in a green thread for each replica."""
     text = f"{quorum_answers.RIGHT}\ndef {function}(*_):\n    while True:\n        pass\n"
