@@ -11,9 +11,9 @@ from typing import Any, Literal, Self
 from pydantic import Field, model_validator
 
 from app._project.toml_files import Table, read_toml
-from browser.build.locations import COURSE, TOP
+from browser.build._handout import is_handout
+from browser.build.locations import COURSE
 from lab.scenarios import Level
-from proof.mutants import ARCHIVE
 
 CHAPTERS_FILE = COURSE / "chapters.toml"
 LEVELS_FILE = COURSE / "levels.toml"
@@ -122,8 +122,11 @@ def course_settings() -> dict[str, Any]:
 # --- levels.toml --------------------------------------------------------------------------------------------
 
 
-class _Code(Table):
+class Code(Table):
+    """The line that a level quotes after a win."""
+
     file: str
+    function: str = ""
     line: str = Field(min_length=1)
     caption: str
 
@@ -138,7 +141,7 @@ class Entry(Table):
     goal: str
     hint: str
     why: str
-    code: _Code | None = None
+    code: Code | None = None
     impossible: bool = False
     sizes: bool = False
     correct: str = ""
@@ -193,6 +196,5 @@ def listed_levels() -> list[Entry]:
     Raises:
         TomlError: The file is invalid.
     """
-    is_handout = (TOP / ARCHIVE).is_file()
     listed = read_toml(LEVELS_FILE, _Levels).level
-    return [entry for entry in listed if not (is_handout and "patch=" in entry.first_line)]
+    return [entry for entry in listed if not (is_handout() and "patch=" in entry.first_line)]

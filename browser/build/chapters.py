@@ -19,10 +19,12 @@ from browser.build._course_files import (
     course_settings as course_settings,
     listed_levels,
 )
-from browser.build.locations import OWN_PAGES, SOURCE, TOP
+from browser.build._handout import is_handout
+from browser.build._quoted_code import script_of
+from browser.build.locations import OWN_PAGES, SOURCE
 from homework.grading.isolated_run import ASSIGNMENTS
 from lab.course_modules import lessons
-from proof.mutants import ARCHIVE, EXERCISES
+from proof.mutants import EXERCISES
 
 RECORDED_PARTS = ("watch", "predict")
 _LONGEST_TITLE = 40
@@ -58,6 +60,7 @@ class Chapter:
         settings: The chapter's table in chapters.toml, or what is derived from a course module's folder.
         levels: The ids of the chapter's levels.
         merged_levels: The ids of earlier levels that are now a part of another one. Their wins still count.
+        script: The standalone script with which the chapter ends, and its commands.
     """
 
     id: str
@@ -70,6 +73,7 @@ class Chapter:
     settings: Mapping[str, Any]
     levels: list[str] = field(default_factory=list)
     merged_levels: list[str] = field(default_factory=list)
+    script: Mapping[str, str] | None = None
 
 
 def chapters(recorded: Mapping[str, Collection[str]] | None = None) -> list[Chapter]:
@@ -84,7 +88,7 @@ def chapters(recorded: Mapping[str, Collection[str]] | None = None) -> list[Chap
     """
     tables = course_settings()["chapter"]
     levels = listed_levels()
-    if not (TOP / ARCHIVE).is_file():  # a handout lacks some assignments on purpose
+    if not is_handout():  # a handout lacks some assignments on purpose
         for table in tables:
             _check_references(table)
     # A modified copy of a built-in demo that has its name is not a new subject.
@@ -184,4 +188,5 @@ def _chapter(
         table,
         levels=[level.id for level in levels],
         merged_levels=[level.correct_id for level in levels if level.correct_id],
+        script=script_of(table.get("demo", "")),
     )

@@ -3,6 +3,7 @@
 import html
 from pathlib import Path
 
+from browser.build._quoted_code import shown_files
 from browser.build.command_links import address
 from browser.build.output_folder import BuildError
 from browser.build.pages import site_header
@@ -19,7 +20,7 @@ HEAD = (
 
 
 def write_docs(into: Path) -> None:
-    """Write the docs and the code that they link to. Commands that can run in the browser get a link.
+    """Write the docs and the code that the site links to. Commands that can run in the browser get a link.
 
     Args:
         into: The site folder.
@@ -29,7 +30,14 @@ def write_docs(into: Path) -> None:
     """
     header = site_header("{home}", "Docs")
     try:
-        pages.build(into, header=header, head=HEAD, after_commands=buttons, is_private=is_copy_of_assignment)
+        pages.build(
+            into,
+            header=header,
+            head=HEAD,
+            after_commands=buttons,
+            is_private=is_copy_of_assignment,
+            further_sources=shown_files(),
+        )
     except pages.DocsError as error:
         raise BuildError(str(error)) from error
 

@@ -15,16 +15,16 @@ from typing import Any
 from app._project.toml_files import TomlError
 from browser.build._course_files import LEVELS_FILE, Entry, listed_levels
 from browser.build._level_graphs import explore, packed
+from browser.build._quoted_code import quotation
 from browser.build._reuse import cached
 from browser.build.chapters import chapters
 from browser.build.locations import BUILD, CACHE, TOP
 from browser.build.output_folder import BuildError
 from lab.scenarios import Level, ScenarioError
-from proof.mutants import ARCHIVE
 
 _OPENING = "opening"  # in place of a chapter, for the first level if only the first screen shows it
 _FOR_THE_PAGE = {
-    "id", "correct_id", "chapter", "title", "protocol", "goal", "hint", "why", "code", "stops", "tells",
+    "id", "correct_id", "chapter", "title", "protocol", "goal", "hint", "why", "stops", "tells",
     "numbers", "impossible", "sizes",
 }  # fmt: skip
 # The code on which the positions depend.
@@ -86,17 +86,12 @@ def _graph_files(entry: Entry) -> dict[str, Path]:
 
 
 def _check_references(listed: list[Entry]) -> None:
-    """Raise TomlError unless each level's chapter and quoted code exist."""
+    """Raise TomlError unless each level's chapter exists."""
     known = [chapter.id for chapter in chapters()]
     for entry in listed:
         if entry.chapter not in known and not (entry.chapter == _OPENING and entry is listed[0]):
             problem = f"the level {entry.id} names the unknown chapter {entry.chapter!r}"
             raise TomlError(LEVELS_FILE, f"{problem}: choose from {', '.join(known)}")
-        if (code := entry.code) and not (TOP / ARCHIVE).is_file():  # a handout hides the protocols' files
-            file = TOP / code.file
-            if not file.is_file() or code.line.encode() not in file.read_bytes():
-                problem = f"the level {entry.id} quotes a line that is not in {code.file}"
-                raise TomlError(LEVELS_FILE, f"{problem}: correct `code`, or restore that file")
 
 
 def attack_rules(entry: Entry) -> dict[str, Any] | None:
@@ -116,6 +111,7 @@ def write_levels(into: Path) -> None:
     """
     listed = listed_levels()
     _check_references(listed)
+    quotations = {entry.id: quotation(entry) for entry in listed}
     folder = into / "tab" / "levels"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
@@ -126,6 +122,8 @@ def write_levels(into: Path) -> None:
             shutil.copy(file, folder)
         graphs = {name: f"levels/{file.name}" for name, file in files.items()}
         texts = entry.model_dump(include=_FOR_THE_PAGE, exclude_none=True)
+        if code := quotations[entry.id]:
+            texts["code"] = code
         index.append(texts | {"graphs": graphs, "attack": attack_rules(entry)})
     (into / "tab" / "levels.json").write_text(json.dumps(index), encoding="utf-8")
 

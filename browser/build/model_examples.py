@@ -8,11 +8,11 @@ from pydantic import model_validator
 from app._project.toml_files import Table, TomlError, read_toml
 from app.checker.history import HistoryError
 from app.checker.textbook_notation import read_textbook_notation
+from browser.build._handout import is_handout
 from browser.build.levels import winning_histories
 from browser.build.locations import TOP
 from browser.build.output_folder import BuildError
 from browser.runtime.textbook_report import textbook_report
-from proof.mutants import ARCHIVE
 
 EXAMPLES_FILE = TOP / "browser" / "course" / "models.toml"
 
@@ -70,7 +70,7 @@ def examples(file: Path = EXAMPLES_FILE) -> list[dict[str, Any]]:
             link = {"id": example.level, "title": level["title"], "address": level["address"]}
             shortest = level["histories"][0]
             found = {"level": link, "history": shortest, "report": wins[shortest], "wins": wins}
-        elif (TOP / ARCHIVE).is_file():
+        elif is_handout():
             continue  # a handout lacks the levels that need an exercise's patch
         else:
             problem = f"example {example.id} names the unknown level {example.level!r}"

@@ -16,6 +16,7 @@ from importlib import metadata
 from pathlib import Path
 
 from browser.build import links
+from browser.build._handout import is_handout
 from browser.build._reuse import cached
 from browser.build.documentation import write_docs
 from browser.build.levels import write_levels
@@ -28,7 +29,6 @@ from browser.build.steps import write_recordings
 from docs.generate.pages import licences as docs_licences
 from homework.grading.isolated_run import ASSIGNMENTS, starter_file
 from homework.instructor.handout import contains_answer
-from proof.mutants import ARCHIVE
 
 INTO = TOP / "site"
 _D3_LICENCE = TOP / "app" / "viewer" / "static" / "replay" / "vendor" / "LICENSE.d3"
@@ -122,7 +122,7 @@ def write_pages(into: Path) -> None:
     write_html(into)
     write_docs(into)  # they link to the pages that exist
     links.publish_hidden_files(into)
-    if (TOP / ARCHIVE).is_file():  # a handout lacks some pages and assignments
+    if is_handout():  # a handout lacks some pages and assignments
         links.remove_dead_links(into, ASSIGNMENTS)
 
 

@@ -1,4 +1,5 @@
 // This module knows the course's chapters and parts. It shows a chapter's parts above a page, and "Next" below it.
+// A chapter's last part also gets the chapter's script.
 
 import { byId, element } from "./dom.js";
 import { onProgressChange, readProgress } from "./progress.js";
@@ -19,6 +20,13 @@ import { onProgressChange, readProgress } from "./progress.js";
  * @property {string[]} assignments the names of the chapter's assignments; its "write" part opens the first one
  * @property {string[]} levels the ids of the chapter's levels
  * @property {string[]} merged_levels the ids of earlier levels, which count for a student who has won them
+ * @property {Script | null} script
+ *
+ * @typedef {object} Script the standalone script with which a chapter ends
+ * @property {string} file
+ * @property {string} address
+ * @property {string} run the command that runs it
+ * @property {string} test the command that tests it
  */
 
 /** @type {Chapter[]} The chapters in course order, as browser/build/chapters.py lists them. */
@@ -85,9 +93,28 @@ function objectivesAbove({ objectives, parts }, partId) {
   return [element("div", { id: "chapter-objectives", class: "callout wide" }, element("b", {}, "After this chapter, you can"), list)];
 }
 
+/**
+ * Returns the card with which a chapter ends.
+ * @param {Script} script
+ * @returns {HTMLElement[]}
+ */
+function scriptCard({ file, address, run, test }) {
+  return [
+    element("h2", {}, "This protocol as a script"),
+    element(
+      "p", {},
+      element("a", { href: address }, file), " has the naive and the correct protocol in one Python file. To run it, type this command in ",
+      "your copy of the project. The ", element("a", { href: "docs/tutorial.html" }, "tutorial"), " says what you need.",
+    ),
+    element("pre", {}, run),
+    element("p", {}, "Then delete a line that looks unnecessary, and see whether the script's test notices:"),
+    element("pre", { tabindex: "0" }, `make setup\n. .venv/bin/activate\n${test}`),
+  ];
+}
+
 function render() {
-  const [bar, footer] = [byId("chapter-bar"), byId("next-part")];
-  bar.hidden = footer.hidden = !current;
+  const [bar, ending, footer] = [byId("chapter-bar"), byId("chapter-script"), byId("next-part")];
+  bar.hidden = ending.hidden = footer.hidden = !current;
   if (!current) return;
   const { chapter, partId } = current;
   const place = chapter.number ? `Chapter ${chapter.number} ` : "Explore on your own ";
@@ -96,6 +123,9 @@ function render() {
   // An unfinished part can be skipped, but its own buttons come first.
   const style = partProgress(chapter, partId).done ? "button primary" : "button";
   replaceIfChanged(bar, name, partLinks(chapter, partId), ...objectivesAbove(chapter, partId));
+  const script = chapter.parts.at(-1)?.id === partId && chapter.script;
+  ending.hidden = !script;
+  if (script) replaceIfChanged(ending, ...scriptCard(script));
   replaceIfChanged(
     footer,
     element("a", { class: "button quiet", href: "index.html#chapters" }, "All chapters"),

@@ -35,7 +35,7 @@ function onWait(text) {
 }
 
 function onVerdict() {
-  const lastVersion = new URLSearchParams(location.search).get("protocol") === "notes" ? "Naive version" : "Full version";
+  const lastVersion = new URLSearchParams(location.search).get("protocol") === "notes" ? "Naive version" : "Correct version";
   for (const [id, version] of [["notes", "Naive version"], ["verdict", lastVersion]]) {
     const line = document.getElementById(id);
     const outcome = /^(?:NOTES|VERDICT) (held|violated)?/.exec(line.textContent);

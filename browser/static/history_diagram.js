@@ -28,14 +28,16 @@ export function historyDiagram({ processes, initial, orders, untimed, at_rest: i
   const start = operations[0].first;
   const columns = Math.max(...operations.map(({ last }) => last)) - start + 1;
   const nameWidth = Math.max(...processes.map(({ name }) => name.length)) + 2;
-  const startColumns = [...new Set(operations.map(({ first }) => first))];
+  // The times for a screen reader number all starts and ends. An operation ends after its last column.
+  const moments = [...new Set(operations.flatMap(({ first, last }) => [first, last + 0.5]))].sort((a, b) => a - b);
+  const timeOf = (/** @type {number} */ moment) => moments.indexOf(moment) + 1;
   /** @type {Map<number, HTMLElement>} */
   const boxes = new Map();
 
   const lanes = processes.map(({ name, operations: own }) => {
     const lane = element("li", { class: "lane" }, element("b", {}, `${name}:`));
     for (const { index, text, first, last } of own) {
-      const position = element("span", { class: "visually-hidden" }, untimed ? "; " : ` at time ${startColumns.indexOf(first) + 1}; `);
+      const position = element("span", { class: "visually-hidden" }, untimed ? "; " : ` from time ${timeOf(first)} to ${timeOf(last + 0.5)}; `);
       const box = element("span", { class: text.startsWith("W") ? "operation write" : "operation" }, ...coloured(text), position);
       box.style.gridColumn = `${first - start + 2} / ${last - start + 3}`;
       boxes.set(index, box);

@@ -14,7 +14,7 @@ let violations = [];
 const menu = /** @type {HTMLSelectElement} */ (byId("violation"));
 
 /** @param {Violation} violation */
-export const versionOf = ({ protocol }) => (protocol === "notes" ? "naive version" : "full version");
+export const versionOf = ({ protocol }) => (protocol === "notes" ? "naive version" : "correct version");
 
 /** @param {Violation[]} known */
 function show(known) {

@@ -10,7 +10,7 @@
  * @property {string} goal
  * @property {string} hint
  * @property {string} why
- * @property {{file: string, line: string, caption: string}} [code] the line that makes the difference
+ * @property {{caption: string, line: string, place: string, address?: string}} [code] the line that makes the difference
  * @property {string} stops
  * @property {string[]} [numbers] the vectors that the board shows
  * @property {object | null} attack the rules under which it runs a student's code

@@ -168,8 +168,9 @@ function showTexts() {
   byId("why").replaceChildren(...coloured(level.why));
   if (level.code) {
     byId("code").hidden = false;
-    byId("code-caption").textContent = `${level.code.caption} (${level.code.file.split("/").at(-1)}):`;
-    byId("code-line").textContent = level.code.line;
+    const { caption, line, place, address } = level.code;
+    byId("code-caption").replaceChildren(`${caption} (`, address ? element("a", { href: address }, place) : place, "):");
+    byId("code-line").textContent = line;
   }
   showLevels();
   showPart(level.chapter, "break");

@@ -35,7 +35,7 @@ export function showOutcome(style = "", title = "", text = "") {
 }
 
 /**
- * Gives the scenes of a timeline page another heading. A demo calls the code in the project's files "Full version",
+ * Gives the scenes of a timeline page another heading. A tour calls the code in the project's files "Correct version",
  * which is wrong once a student has changed those files.
  * @param {string} html
  * @param {string} label

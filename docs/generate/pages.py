@@ -6,7 +6,7 @@ theme Furo. They load nothing from other hosts, and work without a web server.
 
 import shutil
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import nullcontext
 from importlib import metadata
 from itertools import filterfalse
@@ -58,6 +58,7 @@ def build(
     head: str = "",
     after_commands: Callable[[str, str], str] = lambda commands, home: "",
     is_private: Callable[[Path], bool] = lambda file: False,
+    further_sources: Iterable[Path] = (),
 ) -> None:
     """Write the docs, their images and search index, and the source files that they link to.
 
@@ -72,6 +73,7 @@ def build(
         after_commands: Returns the HTML to insert after a shell block. It receives the block's commands and
             the relative path to the output folder.
         is_private: Tells from a source file's absolute path whether to leave it out nevertheless.
+        further_sources: Source files that get a page even if no doc links to them, relative to the root.
 
     Raises:
         DocsError: The documentation tools are not installed, or a diagram has a syntax error.
@@ -97,7 +99,8 @@ def build(
     drawing = diagrams.drawing(into, browser, MERMAID) if browser and MERMAID.is_file() else None
     with drawing or nullcontext(diagrams.as_text) as draw:
         pages = _written_pages()
-        builder.Builder(TOP, into, pages, draw, header, head, after_commands, is_left_out).run()
+        sphinx = builder.Builder(TOP, into, pages, draw, header, head, after_commands, is_left_out)
+        sphinx.run(further_sources)
     _copy_other_files(into, is_left_out)
     write_redirects(into, pages)
 

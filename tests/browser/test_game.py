@@ -213,6 +213,18 @@ def test_the_address_of_a_merged_level_opens_the_same_game(merged, level, move, 
     assert dict(parse_qsl(urlsplit(page.url).query)) == {"level": level, "protocol": "correct", "moves": move}
 
 
+def test_a_win_links_to_the_quoted_line_in_its_script(play):
+    page = play("level=write-back")
+    win_by_hints(page)
+    quoted = page.locator("#code-line").text_content()
+    page.locator("#code a", has_text="demo_hard_quorum.py").click()
+    line = page.locator(":target")
+    assert line.text_content().strip() == quoted
+    page.wait_for_function(
+        "() => document.querySelector(':target').getBoundingClientRect().top < innerHeight"
+    )
+
+
 def test_a_win_keeps_the_delayed_message_in_sight(play):
     page = play("level=own-write&moves=A writes blue at 1,A reads at 2")
     page.locator("#solved").wait_for()

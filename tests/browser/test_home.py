@@ -68,7 +68,7 @@ def test_the_level_fits_and_axe_finds_nothing(moves, home, axe):
 
 def test_the_header_has_one_path_and_the_tools_are_below(home):
     assert home.locator(".site-header nav a").all_text_contents() == ["Course", "Docs"]
-    assert home.locator(".tiles h3").all_text_contents() == ["Demos", "Lab", "Checker", "Exercises"]
+    assert home.locator(".tiles h3").all_text_contents() == ["Tours", "Lab", "Checker", "Exercises"]
 
 
 @pytest.mark.parametrize(

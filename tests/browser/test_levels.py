@@ -139,8 +139,10 @@ GOALS = {
     "Make B read the new blue, and after that the old green.": lambda frame: any(
         in_order(frame, f"R({key})blue", f"R({key})green") for key in ("x", "colour")
     ),
-    "Let both writes complete, and make B's shape disappear.": lambda frame: (
-        ended(frame, "W(colour)blue") and ended(frame, "W(shape)round") and not holders(frame, "shape=round")
+    "Let both writes complete, and make one of the two changes disappear.": lambda frame: (
+        ended(frame, "W(colour)blue")
+        and ended(frame, "W(shape)round")
+        and not (holders(frame, "shape=round") and holders(frame, "colour=blue"))
     ),
     "Make P refuse blue, while B still holds blue after all messages have arrived.": lambda frame: (
         ended(frame, "W(blue)", "refused") and "B" in holders(frame, "blue") and not frame["waiting"]

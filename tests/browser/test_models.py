@@ -1,6 +1,7 @@
 """These tests check the chapter on consistency models, and the page on which students type a history."""
 
 import json
+import re
 from urllib.parse import urlsplit
 
 import pytest
@@ -122,6 +123,15 @@ def test_the_first_history_and_its_question_fit_a_phone(page, site):
     choice = page.locator(".choice").last.bounding_box()
     button = page.locator("#guess button").bounding_box()
     assert choice["y"] + choice["height"] <= button["y"] <= 700 - button["height"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("example", "overlaps"), [("late-update", False), ("slow-write", True)])
+def test_a_screen_reader_is_told_whether_a_read_overlaps_the_write(example, overlaps, page, site):
+    page.goto(f"{site}/models.html#{example}")
+    page.locator(".lane").first.wait_for()
+    (_, write_ends), (read_starts, _), _ = re.findall(r"(\d+) to (\d+)", page.text_content(".drawing"))
+    assert (int(read_starts) < int(write_ends)) == overlaps
 
 
 @pytest.mark.slow

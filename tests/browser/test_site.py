@@ -4,6 +4,7 @@ A plain static server serves the site below a folder. The browser can reach noth
 """
 
 import json
+import re
 
 import pytest
 
@@ -44,7 +45,7 @@ class TestALiveDemo:
 
     def test_prints_the_same_in_a_tab_as_in_a_terminal(self, demo, tab):
         terminal = python("-m", "lab", "demo", demo, "--simulated", "--seed", "7").stdout
-        assert text(tab) == terminal
+        assert text(tab) == re.sub(r"\Atour: .*\n", "", terminal)
         assert tab.locator("#verdict").text_content() == terminal.splitlines()[-1]
         assert f"\n{tab.locator('#notes').text_content()}\nVERDICT " in terminal
         assert tab.frame_locator("#timeline").locator("h1").text_content()

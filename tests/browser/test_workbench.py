@@ -18,6 +18,7 @@ from tests.browser.pages import (
     submit,
 )
 from tests.browser.test_attack import COUNTS_VALUES
+from tests.homework import eventual_answers
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -144,6 +145,17 @@ def test_the_editor_of_write_is_on_the_first_screen(width, page_without_python, 
     assert page.locator("#task-text").is_visible() == (width == 1366)
 
 
+@pytest.mark.parametrize(
+    ("assignment", "demo"), [("eventual", "easy"), ("pair", "medium"), ("quorum", "hard")]
+)
+def test_a_chapter_ends_with_its_script(assignment, demo, page_without_python, site):
+    page = page_without_python
+    page.goto(f"{site}/homework.html?assignment={assignment}")
+    assert page.locator("#chapter-script pre:visible").first.text_content() == f"make demo {demo}"
+    page.locator("#chapter-script a").first.click()
+    page.locator("h1", has_text=f"demo_{demo}_").wait_for()
+
+
 def test_the_grade_shows_a_functions_points_in_all_steps(page_without_python, site, tmp_path):
     nearly = "def newest(answers): return max(answers, key=lambda answer: answer.version.counter)"
     page = show_grade(page_without_python, site, tmp_path, nearly)
@@ -264,3 +276,47 @@ def test_the_board_says_what_is_wrong_with_code_that_does_not_run(graded):
     while graded.locator("#attack-game").get_attribute("data-status") == "playing":
         play(graded, "what do you have")
     assert "ValueError at quorum.py line 2: <b>" in graded.locator("#attack .game-status").text_content()
+
+
+def test_attack_waits_for_a_student_who_thinks_and_still_stops_an_endless_loop(page, site):
+    """During the pause, the student's ``publish`` is suspended in a request."""
+    page.goto(f"{site}/homework.html?assignment=eventual")
+    replace_code(page, eventual_answers.RIGHT)
+    page.locator("#attack-open").click()
+    settled(page)
+    play(page, "Set colour")
+    page.wait_for_timeout(10_000)
+    play(page, "Set shape")
+    while page.locator("#attack-game").get_attribute("data-status") == "playing":
+        play(page, "to ZooKeeper")
+    assert "has kept the guarantee" in page.locator("#attack .game-status").text_content()
+    replace_code(page, f"{eventual_answers.RIGHT}\ndef publish(*_, **__):\n    while True: pass\n")
+    page.locator("#attack-reload").click()
+    settled(page)
+    assert "steps, at eventual.py line" in page.locator("#attack .game-status").text_content()
+
+
+WATCH_A_SILENT_WORKER = """async () => {
+  const { AttackWorker } = await import("./tab/attack_worker.js");
+  const python = {
+    async run(_, hear) {
+      queueMicrotask(() => hear({ reply: "{}" }));
+      return { tell() {}, stop() {} };
+    },
+  };
+  Object.defineProperty(document, "hidden", { value: true, writable: true });
+  window.outcome = "waiting";
+  new AttackWorker(python).call("position", []).catch(() => (window.outcome = "stopped"));
+}"""
+
+
+def test_the_pages_own_limit_on_a_move_pauses_while_the_tab_is_hidden(context, site):
+    page = context.new_page()
+    page.clock.install()
+    page.goto(f"{site}/licences.txt")
+    page.evaluate(WATCH_A_SILENT_WORKER)
+    page.clock.run_for(70_000)
+    assert page.evaluate("outcome") == "waiting"
+    page.evaluate("document.hidden = false")
+    page.clock.run_for(70_000)
+    assert page.evaluate("outcome") == "stopped"

@@ -3,7 +3,7 @@
 import html
 import re
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -68,12 +68,16 @@ class Builder:
         self._linked_sources: set[Path] = set()
         self._code_sidebars: dict[str, Callable[..., str]] = {}  # by the path from the page to the top
 
-    def run(self) -> None:
+    def run(self, further_sources: Iterable[Path] = ()) -> None:
         """Write the pages. Warnings go to standard error.
+
+        Args:
+            further_sources: See docs.generate.pages.build.
 
         Raises:
             DocsError: A diagram cannot be drawn.
         """
+        self._linked_sources.update(further_sources)
         settings = {"include_patterns": self.pages}
         with TemporaryDirectory() as doctrees, patch_docutils(_CONFIGURATION), docutils_namespace():
             app = Sphinx(

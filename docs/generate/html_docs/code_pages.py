@@ -2,7 +2,7 @@
 
 import html
 from collections.abc import Callable, Collection, Iterator
-from functools import cache
+from functools import cache, partial
 from importlib import metadata
 from pathlib import Path
 
@@ -42,5 +42,7 @@ def _highlighter_versions() -> tuple[str, str]:
 
 
 def _highlighted(text: str, language: str) -> str:
-    inputs = [*_highlighter_versions(), language, text]
-    return cached_text(inputs, lambda: PygmentsBridge().highlight_block(text, language, force=True))
+    """Return the text as HTML, in which line 12 has the anchor ``#line-12``."""
+    inputs = [*_highlighter_versions(), "line anchors", language, text]
+    highlight = partial(PygmentsBridge().highlight_block, text, language, force=True, linespans="line")
+    return cached_text(inputs, highlight)
