@@ -3,6 +3,7 @@
 docs/teaching/chapters-and-levels.md describes their keys.
 """
 
+import re
 from collections import Counter
 from collections.abc import Iterable
 from itertools import product
@@ -10,6 +11,7 @@ from typing import Any, Literal, Self
 
 from pydantic import Field, model_validator
 
+from app._project.folders import EXERCISES
 from app._project.toml_files import Table, read_toml
 from browser.build._handout import is_handout
 from browser.build.locations import COURSE
@@ -191,10 +193,15 @@ class _Levels(Table):
 
 
 def listed_levels() -> list[Entry]:
-    """Return the levels in the order of play. A handout has no patches, and lacks the levels with one.
+    """Return the levels in the order of play. A handout lacks a level if it lacks the level's patch.
 
     Raises:
         TomlError: The file is invalid.
     """
     listed = read_toml(LEVELS_FILE, _Levels).level
-    return [entry for entry in listed if not (is_handout() and "patch=" in entry.first_line)]
+    return list(filter(_has_its_patch, listed)) if is_handout() else listed
+
+
+def _has_its_patch(entry: Entry) -> bool:
+    patch = re.search(r"patch\s*=\s*([\w-]+)", entry.first_line)
+    return patch is None or (EXERCISES / f"{patch[1]}.patch").is_file()

@@ -166,6 +166,8 @@ def _chapter(
         for name, (workload, _) in EXERCISES.items()
         if workload == table.get("workload") and (folders.EXERCISES / f"{name}.patch").is_file()
     ]
+    if not _is_page("break.html"):
+        exercises = []
     assignments = [name for name in table.get("assignments", []) if name in ASSIGNMENTS]
     recorded = [Part(kind, kind.capitalize(), f"{quote(table['id'])}-{kind}.html") for kind in recorded_parts]
     editors = [f"break.html?exercise={quote(name)}" for name in exercises[:1]]

@@ -71,7 +71,7 @@ def examples(file: Path = EXAMPLES_FILE) -> list[dict[str, Any]]:
             shortest = level["histories"][0]
             found = {"level": link, "history": shortest, "report": wins[shortest], "wins": wins}
         elif is_handout():
-            continue  # a handout lacks the levels that need an exercise's patch
+            continue  # a handout may lack a level that needs a patch
         else:
             problem = f"example {example.id} names the unknown level {example.level!r}"
             raise TomlError(file, f"{problem}: choose from {', '.join(levels)}")

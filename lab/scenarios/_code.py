@@ -155,7 +155,7 @@ def _patched(patch: Path, folder: Path | None) -> _Changes:
     for name, hunks in hunks_by_file(read_text(patch)).items():
         module, path = _locate(name, folder)
         try:
-            changed[module] = path, patched(read_text(path), hunks, skip_applied=True)
+            changed[module] = path, patched(_source(module, path), hunks, skip_applied=True)
         except Mismatch as mismatch:
             raise ScenarioError(
                 f"{patch.name} does not fit {path.name}: undo your changes to that file"

@@ -17,7 +17,7 @@ _FIRST_LINES = {
     "quorum initial=green": "three replicas with R = W = 2, which all hold green",
     "quorum initial=green r=1 w=1": "the same with smaller quorums",
     "quorum naive": "the naive version; `naive` works with every protocol",
-    "quorum patch=no_write_back": "an exercise from docs/guides/exercises.md",
+    "quorum patch=no_write_back": "an exercise: the read does not write back",
     "pair": "primary-backup replication",
     "eventual": "eventual consistency",
     "causal off=read-your-writes": "causal consistency without one of its session guarantees",

@@ -171,6 +171,7 @@ def test_the_site_of_a_handout_offers_its_assignment_and_has_no_dead_link(built_
     """The pages are built here. Python is the expensive part of a build, and has no links."""
     handout = tmp_path / "handout"
     assert python("-m", "homework", "handout", handout, "--only", "quorum").returncode == 0
+    (handout / "demo_easy_eventual.py").write_text("# a student has rewritten it\n", encoding="utf-8")
     (handout / ".venv" / "tab").mkdir(parents=True)
     (handout / ".venv" / "tab" / "node_modules").symlink_to(site.CACHE / "node_modules")
     # Exporting the levels once more would take as long as all the rest.
@@ -183,3 +184,7 @@ def test_the_site_of_a_handout_offers_its_assignment_and_has_no_dead_link(built_
     subprocess.run([sys.executable, "-c", program], cwd=handout, check=True)
     assert [*json.loads((handout / "site" / "tab" / "assignments.json").read_bytes())] == ["quorum"]
     assert dead_links(handout / "site") == []
+    assert "<h3>Exercises</h3>" not in (handout / "site" / "index.html").read_text(encoding="utf-8")
+    built = {one["id"]: one for one in json.loads((handout / "site" / "tab" / "levels.json").read_bytes())}
+    assert "code" not in built["lost-update"]
+    assert (handout / "site" / built["write-back"]["code"]["address"].partition("#")[0]).is_file()
