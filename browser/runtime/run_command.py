@@ -50,9 +50,6 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
 
         _question: str | None = None  # as JSON, from the moment it is printed until the next wait
 
-        def begin_tour(self, source: str) -> None:
-            """Print no line about the tour's code. It is for somebody who has asked a script for its tour."""
-
         def say(self, line: str, style: str = "") -> None:
             super().say(line, style)
             for question in QUESTIONS.values():
