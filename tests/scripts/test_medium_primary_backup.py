@@ -17,6 +17,7 @@ from demo_medium_primary_backup import Backup, Primary
 ON_BOTH_DISKS = "A successful write must be on both disks, from the moment of the answer"
 ON_NO_DISK = "An aborted write must be on neither disk, once the backup can read the outcome"
 SUCCEEDS = "A write must succeed while both servers can reach ZooKeeper"
+OUTCOME_FIRST = "The primary must record the outcome before it answers, or the backup may never learn it"
 NEEDS_AN_ACK = "The primary must not report a success without the backup's ACK"
 
 
@@ -97,6 +98,14 @@ def test_a_successful_write_is_on_both_disks(primary, backup, long_timeout):
 
 
 @pytest.mark.zookeeper(seeds=1)
+def test_the_outcome_of_an_aborted_write_exists_at_the_answer(primary):
+    answer = primary.master_synchronous_write(b"order")
+
+    znodes = primary.zk.get_children(f"/jobs/{answer['job_id']}")
+    assert "outcome" in znodes, f"{OUTCOME_FIRST}. At the answer, the job's znode has the children {znodes}."
+
+
+@pytest.mark.zookeeper(seeds=1)
 def test_both_copies_are_synced_before_the_answer(primary, backup, long_timeout, monkeypatch):
     payload = b"order" * 3000
     synced_sizes = []
@@ -129,7 +138,7 @@ def test_a_write_survives_lost_replies(zookeeper, primary, backup, long_timeout)
     answer = primary.master_synchronous_write(b"order")
 
     assert_succeeded(answer, b"order", primary, backup)
-    jobs = primary.zk.get_children("/jobs")
+    jobs = primary.zk.retry(primary.zk.get_children, "/jobs")
     assert len(jobs) == 1, f"One write must be one job, even if a reply is lost. /jobs has {jobs}."
 
 
@@ -254,8 +263,7 @@ def test_a_primary_without_zookeeper_gives_no_answer(
         status = primary.master_synchronous_write(b"order")["status"]
 
     assert status == "in doubt", (
-        "The primary must record the outcome before it answers, or the backup may never learn it. "
-        f'The primary is cut off from ZooKeeper, but its answer is "{status}" and not a TimeoutError.'
+        f'{OUTCOME_FIRST}. The primary is cut off, but its answer is "{status}" and not a TimeoutError.'
     )
 
 
