@@ -4,6 +4,7 @@ import inspect
 import io
 import re
 from functools import partial
+from pathlib import Path
 from unittest.mock import MagicMock
 
 import pytest
@@ -101,9 +102,11 @@ def edited(tmp_path):
 
 @pytest.mark.slow
 def test_edited_sizes_have_the_effect_of_the_options(tmp_path, simulate):
-    played = simulate(script_with_sizes(tmp_path, "7, 5, 3"), *SMALL_LOAD)
+    script = script_with_sizes(tmp_path, "7, 5, 3")
+    played = simulate(script, *SMALL_LOAD)
     assert played.held()
-    assert played.stdout == simulate("hard", "--n", "7", "--w", "5", "--r", "3", *SMALL_LOAD).stdout
+    output = played.stdout.replace(str(Path(script).resolve()), "demo_hard_quorum.py")  # it names its script
+    assert output == simulate("hard", "--n", "7", "--w", "5", "--r", "3", *SMALL_LOAD).stdout
     assert "W=5 of the N=7" in played.stdout
     assert "are skipped" in played.stdout
 
