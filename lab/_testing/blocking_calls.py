@@ -1,38 +1,37 @@
 """This module keeps the meaning of a program's blocking calls when all its code runs in green threads.
 
 With kazoo's default handler, watches and heartbeats have threads of their own, and go on while the program
-sleeps or waits for a lock. Such a program therefore gets green versions of these calls, as it would from
-``eventlet.monkey_patch()``. With the eventlet handler, ``time.sleep`` stops everything, as it really does.
+sleeps or waits for a lock. If every client has the eventlet handler and the program does not monkey-patch,
+such a call stops all clients, as it really does.
 """
 
 import builtins
 import sys
 import threading
 import time
-from _thread import allocate_lock
+import traceback
 from collections.abc import Callable
-from functools import partial
 from typing import Any, NoReturn
 
 import eventlet
-from eventlet.green import threading as green_threading
 from eventlet.lock import Lock
+from eventlet.patcher import is_monkey_patched
 from kazoo.retry import KazooRetry
 
+from lab._testing import green_threads
+
 _TYPING_S = 5  # the simulated time for which input() waits
-_POLL_S = 0.002
-_THREAD = "a thread of the operating system (threading.Thread): use eventlet.spawn or eventlet.monkey_patch"
 _PROCESS = "another process (subprocess, multiprocessing or os.fork): use real servers"
 # What would escape from virtual time, by the name of Python's audit event.
 _NOT_SIMULATED = {
-    "threading.Thread.start": _THREAD,  # our own event, because Python 3.11 has none for threads
     "socket.__new__": "a socket (the module socket or asyncio): use real servers",
     **dict.fromkeys(("subprocess.Popen", "os.fork", "os.posix_spawn", "os.system"), _PROCESS),
 }
+_HARMLESS_PROBE = "_has_ipv6"  # urllib3 opens a socket in this function when it is imported
 
 
 class BlockingCalls:
-    """Replaces ``time.sleep`` and the locks of ``threading``. Create it before the program is imported.
+    """Replaces ``time.sleep`` and makes ``threading`` green. Create it before the program is imported.
 
     Args:
         refuse: Ends the run with a message.
@@ -40,110 +39,69 @@ class BlockingCalls:
 
     Attributes:
         is_strict: Whether the program is running, so that calls which cannot be simulated are refused.
+        handlers: The kinds of handlers that the program's clients have asked for: "threading", "eventlet".
     """
 
     def __init__(self, refuse: Callable[[str], NoReturn], is_simulated: bool) -> None:
         self.refuse = refuse
         self.is_strict = False
+        self.handlers: set[str] = set()
         self._is_simulated = is_simulated
-        self._others_run = False
-        self._main_thread = threading.get_native_id()
         self._blocking_sleep = time.sleep
         self._blocking_input = input
+        green_threads.patch_threads(is_simulated)
+        self._guard_locks()
         time.sleep = self._sleep
         defaults = KazooRetry.__init__.__defaults__  # one of them is the original time.sleep
         KazooRetry.__init__.__defaults__ = tuple(time.sleep if callable(each) else each for each in defaults)
 
     def begin(self) -> None:
-        """Note that the program starts now, in this thread. The process may have forked in the meantime."""
+        """Note that the program starts now."""
         self.is_strict = True
-        self._main_thread = threading.get_native_id()
         if self._is_simulated:
-            self._guard_threading()
             vars(builtins)["input"] = self._input
             sys.addaudithook(self._audit)
-        else:
-            vars(threading)["Lock"] = partial(_SharedLock, self._may_switch)
-        vars(threading)["_allocate_lock"] = threading.Lock  # events and queues wait on such a lock
 
-    def let_others_run(self) -> None:
-        """Make the blocking calls green, because the program expects kazoo to have its own threads."""
-        self._others_run = True
-        if self._is_simulated:  # elsewhere, real threads may share such a lock
-            vars(threading)["RLock"] = green_threading.RLock
-
-    def require_green_thread(self) -> None:
-        """Refuse to go on in another thread of the operating system."""
-        if not self._is_main_thread():
-            self.refuse(f"the clients of a test cannot be used from {_THREAD}")
-
-    def _is_main_thread(self) -> bool:
-        return threading.get_native_id() == self._main_thread
+    def _stops_all_clients(self) -> bool:
+        """Return whether a blocking call would stop the thread in which all clients run."""
+        return self.handlers == {"eventlet"} and green_threads.current_thread() is None
 
     def _sleep(self, seconds: Any) -> None:
-        if self._may_switch():
-            eventlet.sleep(seconds)
-        else:
+        if self._stops_all_clients() and not is_monkey_patched("time"):
             self._blocking_sleep(seconds)
-
-    def _may_switch(self) -> bool:
-        return self._others_run and self._is_main_thread()
+        else:
+            eventlet.sleep(seconds)
 
     def _input(self, prompt: object = "") -> str:
-        if self._others_run:
+        if not self._stops_all_clients():
             eventlet.sleep(_TYPING_S)
         return self._blocking_input(prompt)
 
-    def _guard_threading(self) -> None:
-        """Refuse new threads, and waits that would stop the program for good on real servers."""
-        start = threading.Thread.start
-        before_waiting = self._before_waiting
+    def _guard_locks(self) -> None:
+        """Keep a wait from succeeding only because we have patched ``threading``, and the program has not."""
+        calls = self
 
         class GuardedLock(Lock):  # type: ignore[misc]  # eventlet has no annotations
             def acquire(self, blocking: bool = True, timeout: float | None = None) -> bool:
-                if blocking and self.locked():
-                    before_waiting()
+                if blocking and self.counter <= 0 and calls._nothing_can_release():
+                    calls._wait_in_vain(timeout)
+                    return False
                 return bool(super().acquire(blocking, timeout))
 
-        def guarded_start(thread: threading.Thread) -> None:
-            if not eventlet.patcher.is_monkey_patched("thread"):
-                sys.audit("threading.Thread.start")
-            start(thread)
+        vars(threading).update(Lock=GuardedLock, _allocate_lock=GuardedLock)  # events and queues use it too
 
-        vars(threading).update(Lock=GuardedLock, _time=time.monotonic)
-        threading.Thread.start = guarded_start  # type: ignore[method-assign, assignment]
+    def _nothing_can_release(self) -> bool:
+        is_blocking = self._stops_all_clients() and not is_monkey_patched("thread")
+        return is_blocking and not green_threads.programs_threads()
 
-    def _before_waiting(self) -> None:
-        if not self._others_run and not eventlet.patcher.is_monkey_patched("thread"):
+    def _wait_in_vain(self, timeout: float | None) -> None:
+        if timeout is None or timeout < 0:
             problem = "a wait on threading.Event, threading.Lock or queue.Queue stops all green threads"
             self.refuse(f"{problem}: use eventlet.Event, eventlet.Semaphore or eventlet.Queue")
+        self._blocking_sleep(timeout)
 
     def _audit(self, event: str, _: object) -> None:
         if event in _NOT_SIMULATED and self.is_strict:
-            self.refuse(f"the simulation does not support {_NOT_SIMULATED[event]}")
-
-
-class _SharedLock:
-    """A real lock, for which a green thread can wait too. It polls, because a real thread cannot wake it."""
-
-    def __init__(self, may_switch: Callable[[], bool]) -> None:
-        self._may_switch = may_switch
-        self._lock = allocate_lock()
-
-    def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
-        if not blocking or not self._may_switch():
-            return self._lock.acquire(blocking, timeout)
-        began_s = time.monotonic()
-        while not self._lock.acquire(blocking=False):  # the test's time limit bounds this
-            if 0 <= timeout <= time.monotonic() - began_s:
-                return False
-            eventlet.sleep(_POLL_S)
-        return True
-
-    __enter__ = acquire
-
-    def __exit__(self, *_: object) -> None:
-        self._lock.release()
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._lock, name)
+            callers = [frame.f_code.co_name for frame, _ in traceback.walk_stack(sys._getframe())]  # noqa: SLF001
+            if _HARMLESS_PROBE not in callers:
+                self.refuse(f"the simulation does not support {_NOT_SIMULATED[event]}")

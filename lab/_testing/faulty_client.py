@@ -31,6 +31,7 @@ class FaultyClient:
 
     Attributes:
         doomed_paths: For each reply that is yet to be lost, how the path of its request begins.
+        starts: How often the client has been started.
     """
 
     def __init__(self, client: Any, link: Any, name: str, recorder: Recorder) -> None:
@@ -38,6 +39,7 @@ class FaultyClient:
         self.name = name
         self.is_faulty = False
         self.is_starting = False
+        self.starts = 0
         self.doomed_paths: list[str] = []
         self._link = link
         self._is_simulated = isinstance(client, Client)
@@ -47,6 +49,13 @@ class FaultyClient:
         client._connection._read_response = self._on_reply
         self._start = client.start
         client.start = self._start_undisturbed
+        self._start_async = client.start_async
+        client.start_async = self._count_start
+
+    @property
+    def is_started(self) -> bool:
+        """Whether the program has started the client, and has not stopped it."""
+        return not self.client._stopped.is_set()
 
     @property
     def session_timeout_s(self) -> float:
@@ -110,6 +119,10 @@ class FaultyClient:
             return self._start(*arguments, **keywords)
         finally:
             self.is_starting = False
+
+    def _count_start(self) -> Any:
+        self.starts += 1
+        return self._start_async()
 
     def _record(self, event: str) -> None:
         if self._is_simulated and _gives_up(self.client._conn_retry):

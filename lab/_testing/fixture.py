@@ -40,7 +40,6 @@ class ZooKeeperFixture:
         self._next_name = ""
         self._recorder = Recorder()
         self._history: RecordedHistory | None = None
-        self._threads: list[Any] = []
         self._choose = random.Random(f"faults {seed}")
 
     def __repr__(self) -> str:
@@ -62,7 +61,6 @@ class ZooKeeperFixture:
         """Call the ``functions`` concurrently, and return their results. An exception ends them all."""
         finished = eventlet.Queue()
         threads = [eventlet.spawn(function) for function in functions]
-        self._threads += threads
         for thread in threads:
             thread.link(finished.put)
         try:
@@ -113,8 +111,8 @@ class ZooKeeperFixture:
         """
         victims = clients or self.clients
         active: dict[FaultyClient, Any] = {}
-        for victim in victims:
-            self._link_of(victim)
+        had_client = any(link.is_started for link in list(map(self._link_of, victims)))
+        starts = sum(self._link_of(victim).starts for victim in victims)
         nemesis = eventlet.spawn(self._inject_faults, victims, active)
         try:
             yield
@@ -123,6 +121,8 @@ class ZooKeeperFixture:
             for link, healing in list(active.items()):
                 healing.cancel()
                 link.heal()
+        if not had_client and starts == sum(self._link_of(victim).starts for victim in victims):
+            pytest.fail("random_faults had no client to disturb: start a client before or inside the block")
         for link in map(self._link_of, victims):
             if not link.is_faulty:
                 link.wait_until_connected()
@@ -141,6 +141,14 @@ class ZooKeeperFixture:
             pytest.fail("a test has one history: use it for all operations, with a key for each data item")
         self._history = RecordedHistory(self._recorder, refused, in_doubt)
         return self._history
+
+    def _check_the_end(self) -> None:
+        """Fail a test that has ended without the fault or the check that it has asked for."""
+        for link in self._faulty.values():
+            for path in link.doomed_paths:
+                pytest.fail(f"lose_reply had no effect, because {link.name} wrote nothing below {path}")
+        if self._history is not None and self._history.verdict is None:
+            pytest.fail('the history was never checked: end the test with history.check("linearizable")')
 
     def _inject_faults(self, victims: Sequence[KazooClient], active: dict[FaultyClient, Any]) -> None:
         def heal(link: FaultyClient) -> None:

@@ -9,7 +9,11 @@ from types import FrameType
 from app._project.folders import TOP
 
 _PACKAGES = ("app", "lab")
-_TOOLS = ("eventlet", "kazoo", "contextlib", "lab._testing", "lab.simulated", "app.harness", "__main__")
+_TOOLS = (
+    *("eventlet", "kazoo", "contextlib", "threading", "__patched_module_", "__main__"),
+    *("lab._testing", "lab.simulated", "app.harness"),
+)
+_PYTEST = ("_pytest", "pluggy")
 
 
 def hide_project() -> Callable[[], None]:
@@ -46,4 +50,5 @@ def hide_tool_frames() -> None:
 def is_users(frame: FrameType) -> bool:
     """Return whether ``frame`` runs the user's code. Call :func:`hide_tool_frames` first."""
     package = str(frame.f_globals.get("__name__")).partition(".")[0]
-    return package not in sys.stdlib_module_names and "__tracebackhide__" not in frame.f_globals
+    is_library = package in sys.stdlib_module_names or package in _PYTEST
+    return not is_library and "__tracebackhide__" not in frame.f_globals

@@ -7,13 +7,15 @@ kazoo lasts until the process ends.
 
 import inspect
 from collections.abc import Callable
-from typing import Any
+from functools import partial
+from types import SimpleNamespace
+from typing import Any, Protocol
 
-from eventlet.green import threading as green_threading
+import eventlet
+from eventlet.patcher import is_monkey_patched
 from kazoo.client import KazooClient
 from kazoo.handlers.eventlet import SequentialEventletHandler
 from kazoo.handlers.threading import KazooTimeoutError, SequentialThreadingHandler
-from kazoo.handlers.utils import AsyncResult
 from kazoo.hosts import collect_hosts
 from kazoo.retry import KazooRetry
 
@@ -21,6 +23,8 @@ from app.zookeeper.environment import current_environment
 from app.zookeeper.kazoo_workarounds import auth_options
 from app.zookeeper.tracing import TracedClient, TracedConnection
 from lab._testing.blocking_calls import BlockingCalls
+from lab._testing.green_threads import current_thread
+from lab._testing.listeners import Listeners
 from lab.simulated.environment import SimulatedEnvironment
 from lab.simulated.kazoo_client import Client
 
@@ -30,34 +34,52 @@ _NOT_SIMULATED = ("client_id", "read_only", "sasl_options", "use_ssl")
 _RECONNECT_S = 0.3
 
 
-def redirect_clients(
-    servers: str, root: str, blocking: BlockingCalls, on_client: Callable[[Any, Any], None] | None = None
-) -> None:
-    """Connect all KazooClients that are created from now on to ``servers``.
+class Destination(Protocol):
+    """Where new clients belong.
 
-    Args:
+    Attributes:
         servers: A connection string of the current environment, without a chroot.
         root: The znode below which all clients stay, or an empty text.
-        blocking: Learns which handlers the program uses, and refuses what cannot run.
-        on_client: Receives each new client and its link.
     """
-    initialize = KazooClient.__init__
 
-    def redirect(client: Any, *arguments: Any, **keywords: Any) -> None:
-        if isinstance(client, TracedClient):  # the project's own clients know their servers
-            initialize(client, *arguments, **keywords)
-            return
-        options = _SIGNATURE.bind(*arguments, **keywords).arguments
-        options |= options.pop("kwargs", {})
-        chroot = collect_hosts(options.pop("hosts", servers))[1] or ""
-        environment: Any = current_environment()
-        # A simulated link() is a chain of two links, which doubles the delay and the work for each message.
-        link = environment._line() if environment.is_simulated else environment.link(servers)
-        _build(client, link, root + chroot.removeprefix(root), options, blocking)
-        if on_client is not None:
-            on_client(client, link)
+    servers: str
+    root: str
 
-    KazooClient.__init__ = redirect
+    def add_client(self, client: Any, link: Any) -> None:
+        """Receive a new client and its link."""
+
+
+class Redirection:
+    """Connects all KazooClients that are created from now on to the current ``destination``.
+
+    Args:
+        destination: Where the clients belong. It can be replaced later.
+        blocking: Learns which handlers the program uses, and refuses what cannot run.
+        on_error: Receives each exception that a state listener raises.
+    """
+
+    def __init__(
+        self, destination: Destination, blocking: BlockingCalls, on_error: Callable[[Exception], None]
+    ) -> None:
+        self.destination = destination
+        initialize = KazooClient.__init__
+
+        def redirect(client: Any, *arguments: Any, **keywords: Any) -> None:
+            if isinstance(client, TracedClient):  # the project's own clients know their servers
+                initialize(client, *arguments, **keywords)
+                return
+            servers, root = self.destination.servers, self.destination.root
+            options = _SIGNATURE.bind(*arguments, **keywords).arguments
+            options |= options.pop("kwargs", {})
+            chroot = collect_hosts(options.pop("hosts", servers))[1] or ""
+            environment: Any = current_environment()
+            # A simulated link() is a chain of two links, which doubles the delay and the work of a message.
+            link = environment._line() if environment.is_simulated else environment.link(servers)
+            _build(client, link, root + chroot.removeprefix(root), options, blocking)
+            Listeners(client, blocking.refuse, on_error)
+            self.destination.add_client(client, link)
+
+        KazooClient.__init__ = redirect
 
 
 def _build(client: Any, link: Any, chroot: str, options: dict[str, Any], blocking: BlockingCalls) -> None:
@@ -76,31 +98,52 @@ def _build(client: Any, link: Any, chroot: str, options: dict[str, Any], blockin
             blocking.refuse(f"the simulation does not support KazooClient({name}=...): use real servers")
         _add_base(client, Client)
         Client.__init__(client, environment.ensemble, link, chroot=chroot, **{"timeout": 10.0, **options})
+        client.refuse = blocking.refuse
     else:
-        _build_real(client, link.hosts + chroot, options, blocking)
+        _build_real(client, link.hosts + chroot, options)
 
+    blocking.handlers.add("threading" if expects_threads else "eventlet")
     if expects_threads:
-        blocking.let_others_run()
         client.handler.timeout_exception = KazooTimeoutError
+        client.handler.create_socket_pair = partial(_shared_socket_pair, client.handler.create_socket_pair)
+    else:
+        _keep_to_one_thread(client, blocking)
 
 
-def _build_real(client: Any, hosts: str, options: dict[str, Any], blocking: BlockingCalls) -> None:
+def _build_real(client: Any, hosts: str, options: dict[str, Any]) -> None:
     _add_base(client, TracedClient)
     handler = SequentialEventletHandler()
-    handler.async_result = lambda: AsyncResult(handler, green_threading.Condition, handler.timeout_exception)
     KazooClient.__init__(client, hosts, handler=handler, **(auth_options() | options))
     retry = client._conn_retry.copy()
     if not options.get("connection_retry"):
         retry.max_delay = _RECONNECT_S
     sasl_options = client._connection.sasl_options
     client._connection = TracedConnection(client, retry, logger=client.logger, sasl_options=sasl_options)
-    send = client._call
 
-    def send_from_green_thread(request: Any, result: Any) -> Any:
-        blocking.require_green_thread()
+
+def _shared_socket_pair(create: Callable[[], tuple[Any, Any]]) -> tuple[Any, Any]:
+    """Return kazoo's wake-up sockets. Many threads may wait to write, but eventlet allows only one."""
+    reading, writing = create()
+    turn = eventlet.Semaphore()
+
+    def send(data: bytes) -> Any:
+        with turn:
+            return writing.send(data)
+
+    return reading, SimpleNamespace(send=send, close=writing.close)
+
+
+def _keep_to_one_thread(client: Any, blocking: BlockingCalls) -> None:
+    """Refuse what works only because we have made the threads green, and the program has not."""
+    send, owner = client._call, current_thread()
+
+    def send_from_own_thread(request: Any, result: Any) -> Any:
+        if current_thread() not in (None, owner) and not is_monkey_patched("thread"):
+            problem = "a client with the eventlet handler cannot be used from another threading.Thread"
+            blocking.refuse(f"{problem}: use eventlet.spawn, or kazoo's default handler")
         return send(request, result)
 
-    client._call = send_from_green_thread
+    client._call = send_from_own_thread
 
 
 def _add_base(client: Any, base: type) -> None:

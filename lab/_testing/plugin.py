@@ -1,4 +1,4 @@
-"""This pytest plugin provides the fixture ``zookeeper``, which tests any kazoo program under faults.
+"""This pytest plugin provides the fixture ``zookeeper``, which tests a kazoo program under faults.
 
 A test with this fixture runs once on real servers, or once for each seed on simulated ones. The runs take
 place in other processes, so this process loads neither kazoo nor eventlet. The imports are relative, because
@@ -9,13 +9,16 @@ import re
 import shlex
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
+from enum import IntEnum
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from _pytest.skipping import evaluate_skip_marks
 
 from . import servers
-from .run_client import RunClient
+from .run_client import RunClient, RunResult
 from .run_request import SERVER_PLUGIN, RunRequest
 
 if TYPE_CHECKING:
@@ -23,6 +26,16 @@ if TYPE_CHECKING:
 
 _DEFAULTS = {"seeds": 20, "limit_s": 120, "simulated": False}
 _CLIENT = pytest.StashKey[RunClient]()
+_ENDS_PYTEST = (pytest.exit.Exception, KeyboardInterrupt)
+
+
+class _Outcome(IntEnum):
+    """The outcome of one run. A test has the greatest outcome among its runs."""
+
+    SKIPPED = 0
+    PASSED = 1
+    FAILED_AS_EXPECTED = 2
+    FAILED = 3
 
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
@@ -72,24 +85,48 @@ def _zookeeper_run(pytestconfig: pytest.Config) -> Any:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
-    """Run a test that uses the fixture, and report its first failing run or else its last run."""
+    """Run a test that uses the fixture, and report the run that has the greatest outcome."""
     uses_fixture = "_zookeeper_run" in getattr(item, "fixturenames", ())
     if not uses_fixture or item.config.pluginmanager.has_plugin(SERVER_PLUGIN):
         return None
+    skip = pytest.CallInfo.from_call(lambda: evaluate_skip_marks(item), "setup")
+    if skip.excinfo or skip.result:
+        return None  # pytest reports the marker before it sets up any fixture
     if hasattr(item.ihook, "pytest_timeout_cancel_timer"):  # each run has its own limit
         item.ihook.pytest_timeout_cancel_timer(item=item)
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-    call = pytest.CallInfo.from_call(lambda: _run(item), "setup", (pytest.exit.Exception, KeyboardInterrupt))
-    reports = [pytest.TestReport.from_item_and_call(item, call)] if call.excinfo else call.result  # type: ignore[arg-type]
+    call: Any = pytest.CallInfo.from_call(lambda: _run(item), "setup", _ENDS_PYTEST)
+    reports = [pytest.TestReport.from_item_and_call(item, call)] if call.excinfo else call.result
     if item.config.getoption("capture") == "no":
         sys.stdout.write(reports[-1].capstdout)
         sys.stderr.write(reports[-1].capstderr)
+    teardown = reports.pop() if reports[-1].when == "teardown" else None
     for report in reports:
-        report.user_properties += item.user_properties
-        item.ihook.pytest_runtest_logreport(report=report)
+        _log(item, report)
+    # An error in this process's own teardown replaces a teardown that has passed, so that there is only one.
+    own_teardown = _tear_down_earlier_fixtures(item, nextitem)
+    if teardown is not None and (teardown.failed or own_teardown.passed):
+        _log(item, teardown)
+    if teardown is None or not own_teardown.passed:
+        _log(item, own_teardown)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
-    item.session._setupstate.teardown_exact(nextitem)  # noqa: SLF001 (the fixtures of earlier tests)
     return True
+
+
+def _log(item: pytest.Item, report: pytest.TestReport) -> None:
+    report.user_properties += [each for each in item.user_properties if each not in report.user_properties]
+    item.ihook.pytest_runtest_logreport(report=report)
+
+
+def _tear_down_earlier_fixtures(item: pytest.Item, nextitem: pytest.Item | None) -> pytest.TestReport:
+    """End the fixtures that other tests have set up in this process, unless the next test needs them."""
+    session = item.session
+    following = None if session.shouldfail or session.shouldstop else nextitem
+    capture = item.config.pluginmanager.get_plugin("capturemanager")
+    with capture.item_capture("teardown", item) if capture else nullcontext():
+        tear_down = session._setupstate.teardown_exact  # noqa: SLF001
+        call = pytest.CallInfo.from_call(lambda: tear_down(following), "teardown", _ENDS_PYTEST)
+    return pytest.TestReport.from_item_and_call(item, call)
 
 
 def _run(item: pytest.Item) -> list[pytest.TestReport]:
@@ -98,30 +135,33 @@ def _run(item: pytest.Item) -> list[pytest.TestReport]:
     kind: servers.Kind = "simulated" if settings["simulated"] else servers.server_kind(item.config)
     servers.record_kind(item, kind)
     hosts = "" if kind == "simulated" else servers.real_hosts(item.config)
+    # With the marker, one failing seed is enough. A call of pytest.xfail speaks only for its own seed.
+    decisive = _Outcome.FAILED_AS_EXPECTED if item.get_closest_marker("xfail") else _Outcome.FAILED
 
     duration_s = 0.0
+    reports: list[pytest.TestReport] = []
     for seed in _seeds(item.config, 1 if hosts else settings["seeds"]):
         recorded = RunRequest(item.nodeid, seed, hosts, settings["limit_s"], _replay_file(item, seed))
         # Recording takes time, and a simulated run can be repeated for it.
-        reports, replay = client.run(item, recorded if hosts else replace(recorded, replay=""))
-        duration_s += sum(report.duration for report in reports)
-        if not all(map(_has_passed, reports)):
+        result = client.run(item, recorded if hosts else replace(recorded, replay=""))
+        duration_s += sum(report.duration for report in result.reports)
+        reports = max(result.reports, reports, key=_outcome)
+        if _outcome(reports) >= decisive:
             break
 
-    failed = next((report for report in reports if report.failed and not _has_passed(report)), None)
-    if failed is not None:
-        if not hosts and reports[-1].when == "teardown":  # otherwise the run has killed its process
-            replay = _repeat(item, recorded)
+    if failed := next(filter(_has_failed, reports), None):
+        replay = result.replay if hosts or result.has_died else _repeat(client.run(item, recorded))
         _add_section(failed, f"seed {seed}", f"{_command(item, kind, seed)}\n{replay}".strip())
+    last_call = _last_call(reports)
     for report in reports:
-        report.duration = duration_s if report.when == "call" else 0.0
+        report.duration = duration_s if report is last_call else 0.0
     return reports
 
 
-def _repeat(item: pytest.Item, request: RunRequest) -> str:
-    reports, replay = item.config.stash[_CLIENT].run(item, request)
-    if any(report.failed for report in reports):
-        return replay
+def _repeat(result: RunResult) -> str:
+    """Return the line on the replay, given the result of a failing seed's second run."""
+    if any(report.failed for report in result.reports):
+        return result.replay
     return "A second run of this seed passed, so the test depends on something else, such as a file."
 
 
@@ -143,9 +183,23 @@ def _seeds(config: pytest.Config, default: int) -> Sequence[int]:
     return range(1, int(config.getoption("zookeeper_seeds") or default) + 1)
 
 
-def _has_passed(report: pytest.TestReport) -> bool:
-    """Return whether the search goes on. A test with a strict xfail needs only one seed that fails."""
-    return report.passed or str(report.longrepr).startswith("[XPASS(strict)]")
+def _outcome(reports: Sequence[pytest.TestReport]) -> _Outcome:
+    if any(map(_has_failed, reports)):
+        return _Outcome.FAILED
+    if any(report.skipped and hasattr(report, "wasxfail") for report in reports):
+        return _Outcome.FAILED_AS_EXPECTED
+    call = _last_call(reports)
+    return _Outcome.SKIPPED if call is None or call.skipped else _Outcome.PASSED
+
+
+def _last_call(reports: Sequence[pytest.TestReport]) -> pytest.TestReport | None:
+    """Return the report of the test's own call, which follows those of its subtests."""
+    return next((report for report in reversed(reports) if report.when == "call"), None)
+
+
+def _has_failed(report: pytest.TestReport) -> bool:
+    """A run that passes despite a strict xfail has not failed, because another seed may fail as expected."""
+    return report.failed and not str(report.longrepr).startswith("[XPASS(strict)]")
 
 
 def _replay_file(item: pytest.Item, seed: int) -> str:

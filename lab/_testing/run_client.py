@@ -6,15 +6,31 @@ import subprocess
 import sys
 import tempfile
 from contextlib import ExitStack, suppress
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from . import servers
+from . import measured_lines, servers
 from .run_request import RunRequest
 
 _LINES_OF_A_STACK = 8
+
+
+@dataclass(frozen=True)
+class RunResult:
+    """The result of one run.
+
+    Attributes:
+        reports: pytest's reports, in order.
+        replay: A line on the replay, or an empty text.
+        has_died: Whether the run has ended its process before it could reply.
+    """
+
+    reports: list[pytest.TestReport]
+    replay: str = ""
+    has_died: bool = False
 
 
 class RunClient:
@@ -26,32 +42,47 @@ class RunClient:
 
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
-        self._serving: tuple[Path, bool] | None = None  # the file, and whether time is virtual
+        self._serving: tuple[Path, str] | None = None  # the file, and the real servers if any
         self._resources = ExitStack()
 
-    def run(self, item: pytest.Item, request: RunRequest) -> tuple[list[pytest.TestReport], str]:
-        """Perform the ``request`` for the test ``item``. Return its reports, and a line on its replay."""
-        if self._serving != (item.path, not request.hosts) or not hasattr(os, "fork"):
-            self._start(item.path, is_simulated=not request.hosts)
+    def run(self, item: pytest.Item, request: RunRequest) -> RunResult:
+        """Perform the ``request`` for the test ``item``."""
+        if self._serving != (item.path, request.hosts) or not hasattr(os, "fork"):
+            self._start(item.path, request.hosts)
         self._send(asdict(request))
         assert self._process.stdout is not None
         if line := self._process.stdout.readline():  # the other process enforces the time limit
             reply = json.loads(line)
-            parse = self._config.hook.pytest_report_from_serializable
-            reports = [
-                parse(config=self._config, data=data | {"nodeid": item.nodeid}) for data in reply["reports"]
-            ]
-            return reports, reply["replay"]
+            if "measured" in reply:
+                measured_lines.add(reply["measured"])
+            reports = [self._parse(item, data) for data in reply["reports"]]
+            if "exit" in reply:  # the test has called pytest.exit
+                for report in reports:
+                    item.ihook.pytest_runtest_logreport(report=report)
+                pytest.exit(*reply["exit"])
+            return RunResult(reports, reply["replay"])
         reason = _why_it_ended(self._log.read_text(encoding="utf-8", errors="replace"))
         self.close()
-        return [pytest.TestReport(item.nodeid, item.location, {}, "failed", reason, "call")], ""
+        report = pytest.TestReport(item.nodeid, item.location, {}, "failed", reason, "call")
+        return RunResult([report], has_died=True)
+
+    def _parse(self, item: pytest.Item, data: dict[str, Any]) -> pytest.TestReport:
+        """Rebuild a report, with the tuples that JSON has turned into lists."""
+        data |= {"nodeid": item.nodeid, "location": tuple(data["location"])}
+        data |= {name: list(map(tuple, data[name])) for name in ("sections", "user_properties")}
+        report: Any = self._config.hook.pytest_report_from_serializable(config=self._config, data=data)
+        if isinstance(report.longrepr, list):  # the place and the reason of a skip
+            report.longrepr = tuple(report.longrepr)
+        if subtest := data.get("_subtest.context"):  # pytest has quoted these values a second time
+            report.context.kwargs.update(subtest["kwargs"])
+        return report  # type: ignore[no-any-return]
 
     def close(self) -> None:
         """Stop the process, and remove its files."""
         self._serving = None
         self._resources.close()
 
-    def _start(self, file: Path, is_simulated: bool) -> None:
+    def _start(self, file: Path, hosts: str) -> None:
         self.close()
         folder = self._resources.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         self._log = Path(folder, "log")
@@ -66,15 +97,18 @@ class RunClient:
                 encoding="utf-8",
             )
         self._resources.callback(self._stop)
-        self._serving = (file, is_simulated)
+        self._serving = (file, hosts)
         arguments = [str(word) for word in self._config.invocation_params.args if word != "--"]
+        if self._config.pluginmanager.has_plugin("_cov"):  # it would erase the data of this process
+            arguments.append("--no-cov")
         self._send(
             {
                 "arguments": arguments,
                 "file": str(file),
                 "folder": folder,
                 "path": list(map(str, sys.path)),
-                "simulated": is_simulated,
+                "hosts": hosts,
+                "coverage": measured_lines.current_options(),
             }
         )
 

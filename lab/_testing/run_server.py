@@ -4,23 +4,29 @@ A seed repeats exactly only in a new interpreter: virtual time must begin before
 PYTHONHASHSEED must fix the order of sets. A fork for each run is cheap, and leaves no state or memory behind.
 
 Standard input has one JSON line with the settings, and then one for each run. Each run is answered with one
-JSON line on standard output.
+JSON line on standard output. Only the user's process passes the reports on to its plugins.
 """
 
 import faulthandler
 import gc
 import json
 import os
+import pdb
 import shutil
 import sys
 import tempfile
+import traceback
 import warnings
 from collections.abc import Generator
+from contextlib import suppress
+from functools import partial
+from os import waitpid  # a program's monkey_patch would replace it with a version that lets time pass
 from pathlib import Path
-from typing import TYPE_CHECKING, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import pytest
 
+from lab._testing import measured_lines
 from lab._testing.own_modules import hide_project, hide_tool_frames
 from lab._testing.run_request import SERVER_PLUGIN, RunRequest
 from lab.simulated.__main__ import begin
@@ -36,6 +42,18 @@ _NEUTRAL_OPTIONS = {
     "log_file": os.devnull,
     "zookeeper": "simulated",
 }
+# pytest-randomly would replace the run's seed with its own, and we record the exceptions of threads.
+_UNWANTED_PLUGINS = ("randomly", "pytest_randomly", "threadexception")
+# The hooks through which plugins tell a terminal, an editor or a file about the tests.
+_REPORTING_HOOKS = (
+    "pytest_collectreport",
+    "pytest_runtest_logstart",
+    "pytest_runtest_logreport",
+    "pytest_runtest_logfinish",
+    "pytest_report_teststatus",
+    "pytest_exception_interact",
+)
+_NO_DEBUGGER = "a debugger cannot stop in a test that uses the fixture zookeeper: use print and the replay"
 _OBJECTS_PER_COLLECTION = 100_000  # a run is short, and most of its objects stay
 _CLEAN_UP_S = 30
 _HAS_REPLIED = 97  # an exit status that a test's own os._exit is unlikely to have
@@ -52,18 +70,27 @@ class _RunServer:
         self._replies = os.fdopen(os.dup(1), "w", encoding="utf-8")
         self._log = os.dup(2)
         os.dup2(2, 1)
+        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a test must not read our requests, or wait for them
         self.settings = json.loads(self._requests.readline())
         self._folder = Path(self.settings["folder"], "run")
         self._reports: list[pytest.TestReport] = []
+        self._measurement = self.settings["coverage"] and measured_lines.prepare(self.settings["coverage"])
 
-        if self.settings["simulated"]:
+        is_simulated = not self.settings["hosts"]
+        if is_simulated:
             begin(0)
         # These modules import kazoo, which must find the virtual clocks.
         from lab._testing.blocking_calls import BlockingCalls
+        from lab._testing.failures import Failures
+        from lab._testing.imported_clients import ImportedClients
+        from lab._testing.plain_clients import Redirection
         from lab._testing.single_run import SingleRun
 
-        self._new_run = SingleRun
-        self._blocking = BlockingCalls(pytest.fail, self.settings["simulated"])
+        self._blocking = BlockingCalls(lambda message: self._failures.refuse(message), is_simulated)
+        self._failures: Failures = Failures()
+        self._imported = ImportedClients(self.settings["hosts"])
+        self._redirection = Redirection(self._imported, self._blocking, self._failures.add)
+        self._new_run = partial(SingleRun, blocking=self._blocking, failures=self._failures)
         hide_tool_frames()
         sys.path[:] = self.settings["path"]
         self._restore_project = hide_project()
@@ -72,7 +99,20 @@ class _RunServer:
     def pytest_cmdline_main(self, config: pytest.Config) -> Generator[None, object, object]:
         config.args = [self.settings["file"]]
         vars(config.option).update(_NEUTRAL_OPTIONS, basetemp=self._folder / "pytest")
+        for name in _UNWANTED_PLUGINS:
+            config.pluginmanager.set_blocked(name)
         return (yield)
+
+    def pytest_plugin_registered(self, plugin: object, manager: pytest.PytestPluginManager) -> None:
+        """Take the reporting hooks from a plugin. The session and subtests use them to decide outcomes."""
+        if plugin is self or manager.get_name(plugin) in ("session", "subtests"):
+            return
+        for name in _REPORTING_HOOKS:
+            with suppress(ValueError):  # the plugin does not have this hook
+                getattr(manager.hook, name)._remove_plugin(plugin)  # noqa: SLF001
+
+    def pytest_sessionstart(self) -> None:
+        pdb.set_trace = lambda *_, **__: self._failures.refuse(_NO_DEBUGGER)  # breakpoint() calls it
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if report.failed:
@@ -80,56 +120,91 @@ class _RunServer:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> NoReturn:
-        items = {item.nodeid.partition("::")[2]: item for item in session.items}
+        try:
+            self._imported.retire(self._failures.refuse)
+            self._blocking.handlers.clear()
+            self._serve({item.nodeid.partition("::")[2]: item for item in session.items})
+        except Exception:  # noqa: BLE001 (the user's process shows the log)
+            os.write(self._log, traceback.format_exc().encode())
+        finally:
+            os._exit(0)  # other plugins must not write their reports a second time
+
+    def _serve(self, items: dict[str, pytest.Item]) -> None:
         gc.freeze()
         gc.set_threshold(_OBJECTS_PER_COLLECTION)
         for line in self._requests:
             request = RunRequest(**json.loads(line))
             if (item := items.get(request.test.partition("::")[2])) is None:
                 os.write(self._log, b"A second collection did not find the test: give it a constant id.\n")
-                break
+                return
             self._folder.mkdir(exist_ok=True)
-            with warnings.catch_warnings(action="ignore"):  # eventlet warns, but its hub has not run yet
+            with warnings.catch_warnings(action="ignore"):  # eventlet warns, but our event loops can fork
                 child = os.fork() if hasattr(os, "fork") else 0
             if child == 0:
                 self._run_and_exit(item, request)
-            if os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) != _HAS_REPLIED:
-                break
+            if os.waitstatus_to_exitcode(waitpid(child, 0)[1]) != _HAS_REPLIED:
+                return
             shutil.rmtree(self._folder, ignore_errors=True)
-        os._exit(0)  # other plugins must not write their reports a second time
 
     def _run_and_exit(self, item: pytest.Item, request: RunRequest) -> NoReturn:
         # A loop that never lets another green thread run also stops eventlet's timers.
         real_limit_s = request.limit_s + (_CLEAN_UP_S if request.hosts else 0)
         faulthandler.dump_traceback_later(real_limit_s, exit=True, file=self._log)
         tempfile.tempdir = str(self._folder)
-        self.run = self._new_run(request, self._blocking)
-        item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
-        faulthandler.cancel_dump_traceback_later()
+        self._item = item
+        if self._measurement:
+            self._measurement.start()
+        self.run = self._redirection.destination = self._new_run(request, abandon=self._abandon)
+        try:
+            item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
+        except pytest.exit.Exception as stop:
+            self._reply_and_exit(exit=[stop.msg, stop.returncode])
+        self._reply_and_exit()
 
+    def _abandon(self, failure: BaseException) -> NoReturn:
+        def fail() -> NoReturn:
+            raise failure
+
+        phases: Any = ("setup", "call", "teardown")
+        ended = sum(type(report) is pytest.TestReport for report in self._reports)  # subtests have a subclass
+        call = pytest.CallInfo.from_call(fail, phases[ended])
+        self._reports.append(self._item.ihook.pytest_runtest_makereport(item=self._item, call=call))
+        self._reply_and_exit()
+
+    def _reply_and_exit(self, **reply: object) -> NoReturn:
+        self.run.close()
+        faulthandler.cancel_dump_traceback_later()
+        if self._measurement:
+            reply["measured"] = measured_lines.finish(self._measurement)
         self._restore_project()
+        config = self._item.config
         failed = next((report for report in self._reports if report.failed), None)
-        serialize = item.config.hook.pytest_report_to_serializable
-        reply = {
-            "reports": [serialize(config=item.config, report=report) for report in self._reports],
-            "replay": self.run.write_replay(_first_line(failed)) if failed else "",
-        }
+        serialize = config.hook.pytest_report_to_serializable
+        reply["reports"] = [serialize(config=config, report=report) for report in self._reports]
+        reply["replay"] = self.run.write_replay(_first_line(failed)) if failed else ""
         print(json.dumps(reply, default=str), file=self._replies, flush=True)
         os._exit(_HAS_REPLIED)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        config = self._item.config
+        config.hook.pytest_report_teststatus(report=report, config=config)  # a failed subtest fails its test
         self._reports.append(report)
-
-    @pytest.hookimpl(wrapper=True)
-    def pytest_runtest_setup(self) -> Generator[None]:
-        with self.run.time_limit():
-            return (yield)
-
-    pytest_runtest_teardown = pytest_runtest_setup
+        if report.failed and type(report) is pytest.TestReport:
+            self.run.note_failure()
 
     @pytest.hookimpl(wrapper=True, trylast=True)
-    def pytest_runtest_call(self) -> Generator[None]:
-        with self.run.checks(), self.run.time_limit():
+    def pytest_runtest_setup(self, item: pytest.Item) -> Generator[None]:
+        with self.run.setup(item):
+            return (yield)
+
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None]:
+        with self.run.call(item):
+            return (yield)
+
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtest_teardown(self, item: pytest.Item) -> Generator[None]:
+        with self.run.teardown(item):
             return (yield)
 
 

@@ -5,7 +5,8 @@ import runpy
 import sys
 import traceback
 from pathlib import Path
-from typing import NoReturn
+from types import SimpleNamespace
+from typing import Any, NoReturn
 
 from lab._testing.own_modules import hide_project
 from lab.simulated import clock
@@ -17,13 +18,13 @@ _INTERRUPTED = 130
 _LIMIT_S = 3600  # heartbeats go on for ever, so only a limit ends a script that hangs
 
 
-def main(seed: str, script: str, *arguments: str) -> int:
+def main(seed: str, script: str, *arguments: str) -> str | int | None:
     """Run ``script`` with its ``arguments``, with all randomness from ``seed``. Return the exit status."""
     begin(int(seed))
     # These modules import kazoo, which must find the virtual clocks.
-    from app.errors import ServerPolicyError
     from lab._testing.blocking_calls import BlockingCalls
-    from lab._testing.plain_clients import redirect_clients
+    from lab._testing.green_threads import join_threads
+    from lab._testing.plain_clients import Redirection
 
     def stop(message: str, status: int = _USAGE) -> NoReturn:
         sys.stdout.flush()
@@ -31,7 +32,8 @@ def main(seed: str, script: str, *arguments: str) -> int:
         os._exit(status)  # the script could catch an exception
 
     blocking = BlockingCalls(stop, is_simulated=True)
-    redirect_clients(os.environ["ZK_HOSTS"], "", blocking)
+    anywhere: Any = SimpleNamespace(servers=os.environ["ZK_HOSTS"], root="", add_client=lambda *_: None)
+    Redirection(anywhere, blocking, on_error=lambda _: None)  # kazoo's logger prints a listener's error
     with clock.acting(None):
         endless = "stopped after an hour of simulated time: a program that never ends needs real servers"
         clock.after(_LIMIT_S, stop, endless, _IN_DOUBT)
@@ -40,11 +42,18 @@ def main(seed: str, script: str, *arguments: str) -> int:
     hide_project()
     blocking.begin()
     try:
-        runpy.run_path(script, run_name="__main__")
-    except ServerPolicyError as error:
-        stop(str(error))
+        status = _run(script)
+        join_threads()
     except KeyboardInterrupt:
         return _INTERRUPTED
+    return status
+
+
+def _run(script: str) -> str | int | None:
+    try:
+        runpy.run_path(script, run_name="__main__")
+    except SystemExit as request:
+        return request.code
     except Exception as error:  # noqa: BLE001 (printed as Python does, but without our own frames)
         frames = error.__traceback__
         while frames and frames.tb_frame.f_code.co_filename != script:

@@ -1,51 +1,65 @@
-"""This module is one run of a test: it sets up the fixture, adds the checks, and draws the replay."""
+"""This module is one run of a test: it provides the servers, adds the checks, and draws the replay."""
 # ruff: noqa: SLF001 (the fixture keeps from the test what only this module needs)
 
 import os
 import random
 import traceback
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any
 
 import eventlet
 import pytest
+from kazoo.exceptions import ConnectionClosedError, ConnectionLoss
 
 from app.checker.history import HistoryError
 from app.checker.verdict import Verdict
-from app.demo.run_root import RunRoot
 from app.trace.recording import build_trace, start_recording, stop_recording
-from app.zookeeper import client as zk
-from app.zookeeper.environment import current_environment
-from lab._testing.background_errors import BackgroundErrors
 from lab._testing.blocking_calls import BlockingCalls
+from lab._testing.failures import Failures
 from lab._testing.fixture import ZooKeeperFixture
 from lab._testing.own_modules import is_users
-from lab._testing.plain_clients import redirect_clients
+from lab._testing.root_znode import root_znode
 from lab._testing.run_request import RunRequest
 from lab.simulated import clock
 from lab.simulated.environment import install_environment
 
 # After the test's last line, notifications that are under way get this long to reach their watches.
 _SETTLING_S = 0.2
+# After the time limit, the test gets this long to clean up. A loop with a bare `except:` would never end.
+_GRACE_S = 15
+_MOST_WAITING_LINES = 10
 
 
 class SingleRun:
-    """One run of a test, in a process that ends afterwards.
+    """One run of a test, in a process that ends afterwards. It is the destination of the test's clients.
 
     Args:
         request: What to run.
         blocking: The process's blocking calls.
+        failures: The process's failures.
+        abandon: Reports a failure and ends the process, although the test has not returned.
+
+    Attributes:
+        servers: The connection string of the servers.
+        root: The root znode, once the setup has begun.
     """
 
-    def __init__(self, request: RunRequest, blocking: BlockingCalls) -> None:
+    def __init__(
+        self,
+        request: RunRequest,
+        blocking: BlockingCalls,
+        failures: Failures,
+        abandon: Callable[[BaseException], None],
+    ) -> None:
         self._request = request
         self._blocking = blocking
-        self._errors = BackgroundErrors()
-        self._refusals: list[Exception] = []
+        self._failures = failures
+        self._abandon = abandon
+        self._has_failed = False
         self._fixture: ZooKeeperFixture | None = None
-        self._root = ""
+        self._resources = ExitStack()
         self._is_simulated = not request.hosts
         if self._is_simulated:
             clock._seed_randomness(request.seed)
@@ -53,57 +67,76 @@ class SingleRun:
                 install_environment(request.seed)
         else:
             random.seed(request.seed)
-        self._servers = request.hosts or os.environ["ZK_HOSTS"]
+        self.servers = request.hosts or os.environ["ZK_HOSTS"]
+        self.root = ""
         self._tracer = start_recording() if request.replay else None
-        blocking.refuse = self._refuse
+
+    def add_client(self, client: Any, link: Any) -> None:
+        """Make a new client and its link a part of the test."""
+        assert self._fixture is not None
+        self._fixture._add_client(client, link)
 
     @contextmanager
     def fixture(self) -> Iterator[ZooKeeperFixture]:
-        """Create the test's root znode and yield the fixture. Remove the root afterwards."""
-        with (_simulated_root if self._is_simulated else _real_root)(self._servers) as self._root:
-            self._fixture = fixture = ZooKeeperFixture(self._servers + self._root, self._request.seed)
-            os.environ["ZK_HOSTS"] = fixture.hosts
-            redirect_clients(self._servers, self._root, self._blocking, fixture._add_client)
-            self._blocking.begin()
-            yield fixture
-            self._blocking.is_strict = False
-            stop_recording()
-            for client in fixture._faulty.values():
-                client._link.cut()  # the test's green threads may still be writing
+        """Yield the fixture. Fixtures that are set up earlier may use what cannot be simulated."""
+        assert self._fixture is not None
+        self._blocking.begin()
+        yield self._fixture
+        self._blocking.is_strict = False
 
     @contextmanager
-    def time_limit(self) -> Iterator[None]:
-        """Fail the test if the block does not end within the run's limit."""
-        test = eventlet.getcurrent()
-        timer = eventlet.spawn_after(self._request.limit_s, self._interrupt, test)
+    def setup(self, item: pytest.Item) -> Iterator[None]:
+        """Create the root znode, and then let the block set up the fixtures of the test ``item``."""
         try:
-            yield
-        finally:
-            timer.cancel()
+            with self._time_limit():
+                self.root = self._resources.enter_context(root_znode(self.servers))
+                self._fixture = ZooKeeperFixture(self.servers + self.root, self._request.seed)
+                os.environ["ZK_HOSTS"] = self._fixture.hosts
+                yield
+        except BaseException:  # otherwise the test may still receive the exception of a green thread
+            self._raise_recorded(item)
+            raise
 
     @contextmanager
-    def checks(self) -> Iterator[None]:
-        """Fail the test for what has gone wrong outside its own green thread during the block."""
+    def call(self, item: pytest.Item) -> Iterator[None]:
+        """Fail the test ``item`` for what has gone wrong outside its own thread, or was never checked."""
         try:
-            yield
+            with self._time_limit():
+                yield
             eventlet.sleep(_SETTLING_S)
         finally:
-            stop_recording()
-            # Such an error comes first, because it is the likely cause of any failure of the test itself.
-            if self._refusals:
-                raise self._refusals[0]
-            if self._errors.unhandled:
-                error = self._errors.unhandled[0]
-                # DataWatch calls a function of two arguments while it handles a TypeError of its own.
-                error.__suppress_context__ |= isinstance(error.__context__, TypeError)
-                error.add_note("This exception ended a green thread or a watch, and no code handled it.")
-                raise error
+            self._raise_recorded(item)
         assert self._fixture is not None
-        for link in self._fixture._faulty.values():
-            for path in link.doomed_paths:
-                pytest.fail(f"lose_reply had no effect, because {link.name} wrote nothing below {path}")
-        if self._fixture._history is not None and self._fixture._history.verdict is None:
-            pytest.fail('the history was never checked: end the test with history.check("linearizable")')
+        self._fixture._check_the_end()
+
+    @contextmanager
+    def teardown(self, item: pytest.Item) -> Iterator[None]:
+        """Let the block tear down the fixtures of the test ``item``, and then remove the root znode."""
+        clients = self._fixture.clients if self._fixture else []
+        seen = [client.last_zxid for client in clients]
+        try:
+            with self._time_limit():
+                yield
+            if seen != [client.last_zxid for client in clients]:
+                eventlet.sleep(_SETTLING_S)
+        finally:
+            try:  # a thread that is still working loses its connection when a fixture stops its client
+                self._raise_recorded(item, ignored=(ConnectionClosedError, ConnectionLoss))
+            finally:
+                self.close()
+
+    def note_failure(self) -> None:
+        """Learn that the run has failed. The replay ends here, and later failures are only consequences."""
+        self._has_failed = True
+        stop_recording()
+
+    def close(self) -> None:
+        """Disconnect the clients, whose threads may still be writing, and remove the root znode."""
+        stop_recording()
+        self._blocking.is_strict = False
+        for client in self._fixture._faulty.values() if self._fixture else ():
+            client._link.cut()
+        self._resources.close()
 
     def write_replay(self, failure: str) -> str:
         """Draw the run, which has ended with the message ``failure``. Return a line for the report."""
@@ -121,7 +154,7 @@ class SingleRun:
         self._tracer.verdict(verdict, "run")
         title = self._request.test
         trace = build_trace(
-            self._tracer, title=title, simulated=self._is_simulated, seed=self._request.seed, root=self._root
+            self._tracer, title=title, simulated=self._is_simulated, seed=self._request.seed, root=self.root
         )
         try:
             Path(self._request.replay).write_text(page(title, chapters, trace), encoding="utf-8")
@@ -129,40 +162,48 @@ class SingleRun:
             return f"There is no replay: {error}"
         return f"Replay: {self._request.replay}"
 
-    def _refuse(self, message: str) -> NoReturn:
-        error = NotImplementedError(message)
-        self._refusals.append(error)  # the program could catch the exception
-        raise error
+    def _raise_recorded(self, item: pytest.Item, ignored: tuple[type[BaseException], ...] = ()) -> None:
+        """Raise a recorded failure. It replaces the test's own outcome, because it is the likely cause."""
+        if not self._has_failed and (failure := self._failures.first(ignored)) is not None:
+            self.note_failure()
+            vars(item).pop("_excinfo", None)  # the outcome of a unittest.TestCase, which pytest would prefer
+            raise failure
+
+    @contextmanager
+    def _time_limit(self) -> Iterator[None]:
+        limit_s = self._request.limit_s
+        with clock.acting(None) if self._is_simulated else nullcontext():  # no sleep may hold these back
+            timers = [
+                eventlet.spawn_after(limit_s, self._interrupt, eventlet.getcurrent()),
+                eventlet.spawn_after(limit_s + _GRACE_S, self._give_up),
+            ]
+        try:
+            yield
+        finally:
+            for timer in timers:
+                timer.cancel()
 
     def _interrupt(self, test: Any) -> None:
         unit = "simulated seconds" if self._is_simulated else "seconds"
-        lines = [f"the test has not ended after {self._request.limit_s:g} {unit}"]
-        for thread in self._fixture._threads if self._fixture else ():
-            lines += _waiting_line(thread)
-        lines.append("If it is only slow, raise the limit with @pytest.mark.zookeeper(limit_s=...).")
-        test.throw(pytest.fail.Exception("\n".join(lines)))
+        waiting = dict.fromkeys(filter(None, map(_waiting_line, [test, *self._failures.threads])))
+        lines = [
+            f"the test has not ended after {self._request.limit_s:g} {unit}",
+            *list(waiting)[:_MOST_WAITING_LINES],
+            "If it is only slow, raise the limit with @pytest.mark.zookeeper(limit_s=...).",
+        ]
+        stop_recording()
+        self._failures.final.append(pytest.fail.Exception("\n".join(lines)))
+        test.throw(self._failures.final[-1])
+
+    def _give_up(self) -> None:
+        failure = self._failures.first()
+        assert failure is not None
+        self._abandon(failure)
 
 
-@contextmanager
-def _real_root(servers: str) -> Iterator[str]:
-    with zk.session(servers, session_timeout_s=30, deadline_s=30) as owner:
-        root = RunRoot(owner, "test")
-        root.open()
-        yield owner.create(f"{root.chroot}/znodes")
-        root.close()
-
-
-@contextmanager
-def _simulated_root(servers: str) -> Iterator[str]:
-    """These servers end with the run. The root exists so that clients have a chroot, as on real servers."""
-    owner = current_environment().client(servers, timeout=30)
-    owner.start()
-    yield owner.create("/zookeeper-test")
-
-
-def _waiting_line(thread: Any) -> list[str]:
+def _waiting_line(thread: Any) -> str:
     """Return the innermost line of the program's own code at which a green thread waits, if it does."""
     for frame, line in traceback.walk_stack(thread.gr_frame) if thread.gr_frame else ():
         if is_users(frame):
-            return [f"{frame.f_code.co_name} is at {frame.f_code.co_filename}:{line}"]
-    return []
+            return f"{frame.f_code.co_name} is at {frame.f_code.co_filename}:{line}"
+    return ""

@@ -32,6 +32,8 @@ class _AnyDatetime(type):
 class _VirtualDatetime(datetime.datetime, metaclass=_AnyDatetime):
     """A datetime that takes the current time from ``time.time``. The built-in class asks the system."""
 
+    __module__ = __qualname__ = "datetime"  # pickle finds the class by these names
+
     @classmethod
     def now(cls, tz: datetime.tzinfo | None = None) -> Self:
         return cls.fromtimestamp(time.time(), tz)

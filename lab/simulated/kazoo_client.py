@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from functools import partial
-from typing import Any
+from typing import Any, NoReturn
 
 import eventlet
 from eventlet.hubs import get_hub
@@ -94,6 +94,9 @@ class ClientConnection:
     def send_queued(self) -> None:
         """Send the requests that kazoo has queued, if the session is established."""
         client = self._client
+        if self._owner.postponed is not None:
+            self._owner.postponed.append(self.send_queued)
+            return
         while self._is_ready and client._queue:
             request, result = client._queue.popleft()
             self._number += 1
@@ -102,6 +105,9 @@ class ClientConnection:
             self._sent_s = now_s()
 
     def _received(self, message: tuple[Any, ...]) -> None:
+        if self._owner.postponed is not None:
+            self._owner.postponed.append(partial(self._received, message))
+            return
         if self._has_ended:
             return
         kind, *rest = message
@@ -158,6 +164,11 @@ class ClientConnection:
         self._timer = after(self._silence_s, self._silent)
 
     def _silent(self) -> None:
+        if self._owner.postponed is not None:
+            self._owner.postponed.append(self._silent)
+            return
+        if self._has_ended:
+            return
         if (left_s := self._sent_s + self._silence_s - now_s()) > 0:  # rather than a timer for each request
             self._timer = after(left_s, self._silent)
             return
@@ -170,6 +181,9 @@ class ClientConnection:
 
     def _lost(self) -> None:
         """Handle a lost connection. Sent requests may have taken effect, or may still be in flight."""
+        if self._owner.postponed is not None:
+            self._owner.postponed.append(self._lost)
+            return
         if self._has_ended:
             return
         self._end()
@@ -215,10 +229,12 @@ def _unsupported_feature(request: Any) -> str | None:
     return None
 
 
-def _not_simulated(feature: str) -> ServerPolicyError:
-    return ServerPolicyError(
-        f"the simulated ZooKeeper servers do not support {feature}: run this program on real servers"
-    )
+def _not_simulated(feature: str) -> str:
+    return f"the simulated ZooKeeper servers do not support {feature}: run this program on real servers"
+
+
+def _raise_policy_error(message: str) -> NoReturn:
+    raise ServerPolicyError(message)
 
 
 # Backoff between rounds over the servers, in seconds. app.zookeeper.client configures kazoo the same way.
@@ -291,6 +307,7 @@ class Client(TracedClient):
 
     Attributes:
         connected_s: The virtual time at which the latest connection was established.
+        refuse: Receives the message about a feature that is not simulated. It raises ServerPolicyError.
     """
 
     is_simulated = True
@@ -308,17 +325,18 @@ class Client(TracedClient):
         super().__init__(f"simulated:1{chroot}", timeout=timeout, handler=_Handler(), **options)
         self.state_listeners = OrderedSet()
         self.line, self.connected_s = line, 0.0
+        self.refuse: Callable[[str], NoReturn] = _raise_policy_error
         self._connection = _Connections(self, servers or ensemble.servers, line)
 
     def command(self, cmd: bytes = b"ruok") -> str:
         """Raise ServerPolicyError, because the simulated servers have no four-letter commands."""
-        raise _not_simulated(f"the command {cmd.decode(errors='replace')}")
+        self.refuse(_not_simulated(f"the command {cmd.decode(errors='replace')}"))
 
     def _call(self, request: Any, async_object: Any) -> Any:
         if feature := _unsupported_feature(request):
             if isinstance(request, Auth):
                 self.auth_data.discard((request.scheme, request.auth))
-            raise _not_simulated(feature)
+            self.refuse(_not_simulated(feature))
         return super()._call(request, async_object)
 
     def _reset_watchers(self) -> None:
@@ -328,7 +346,11 @@ class Client(TracedClient):
 
 
 class _Connections(TracedConnection):
-    """kazoo's connection handler, using one ClientConnection after another instead of sockets."""
+    """kazoo's connection handler, using one ClientConnection after another instead of sockets.
+
+    Attributes:
+        postponed: What the connection has left undone since :meth:`hold`. None if it is not held.
+    """
 
     def __init__(
         self, client: Client, servers: Sequence[servers.SimulatedServer], line: SimulatedLink
@@ -340,6 +362,17 @@ class _Connections(TracedConnection):
         self._connection: ClientConnection | None = None
         self._left: list[Any] = []  # servers that this round has yet to try
         self._rounds = 0
+        self.postponed: list[Callable[[], None]] | None = None
+
+    def hold(self) -> None:
+        """Stop sending, receiving and connecting, as kazoo's loop does while a state listener runs."""
+        self.postponed = []
+
+    def resume(self) -> None:
+        """End :meth:`hold`, and do in order what was postponed."""
+        calls, self.postponed = self.postponed or [], None
+        for call in calls:
+            call()
 
     # -- what kazoo calls --
 
@@ -360,6 +393,9 @@ class _Connections(TracedConnection):
 
     def go_on(self) -> None:
         """Try the next server. If all were tried or the link is down, start a new round after a pause."""
+        if self.postponed is not None:
+            self.postponed.append(self.go_on)
+            return
         self._connection = None
         client = self.client
         if client._stopped.is_set():

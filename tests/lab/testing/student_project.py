@@ -1,22 +1,32 @@
 """The test file of a student's project, for test_plugin.py. Most of these tests are meant to fail."""
 
 import os
+import pickle
 import random
+import subprocess
 import sys
 import threading
+import time
+import unittest
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from datetime import UTC, datetime
 from functools import partial
 from time import monotonic
 
 import eventlet
 import pytest
+from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss
+from kazoo.handlers.eventlet import SequentialEventletHandler
 
 import app
 
 pytestmark = pytest.mark.zookeeper(seeds=3)
 RUNS = []
+NOWHERE = "127.0.0.1:1"  # the fixture ignores the address
+CLIENT_AT_IMPORT = KazooClient(NOWHERE)
 
 
 def typo(*_):
@@ -60,6 +70,13 @@ def test_third_seed(zookeeper):
         for name in set("abcdefgh"):
             client.retry(client.create, f"/{name}", sequence=True)
     assert zookeeper.seed != 3, f"{client.get_children('/')} {monotonic()} {random.random()} {uuid.uuid4()}"
+
+
+def test_threads_in_a_seed(zookeeper):
+    client = zookeeper.client()
+    with zookeeper.random_faults(), ThreadPoolExecutor(4) as pool:
+        names = list(pool.map(lambda _: client.retry(client.create, "/n", sequence=True), range(20)))
+    pytest.fail(f"{names} {monotonic()}")
 
 
 @pytest.mark.xfail(strict=True)
@@ -108,9 +125,117 @@ def test_endless_loop(zookeeper):
         os.sched_yield()
 
 
-def test_thread(zookeeper):
-    with suppress(Exception):
-        threading.Thread(target=print).start()
+def test_loop_with_a_bare_except(zookeeper):
+    while True:
+        with suppress(BaseException):
+            time.sleep(1)
+
+
+REFUSED = {
+    "process": lambda zk: subprocess.run("true", check=False),
+    "command": lambda zk: zk.command(b"ruok"),
+    "debugger": lambda zk: breakpoint(),
+    "client at import": lambda zk: CLIENT_AT_IMPORT.start(),
+}
+
+
+@pytest.mark.parametrize("call", REFUSED)
+def test_caught_refusal(zookeeper, call):
+    with suppress(BaseException):
+        REFUSED[call](zookeeper.client())
+
+
+def test_caught_assertion_of_a_green_thread(zookeeper):
+    eventlet.spawn(pytest.fail, "in a green thread")
+    with suppress(BaseException):
+        time.sleep(1)
+
+
+def test_own_excepthook(zookeeper):
+    threading.excepthook = print
+    threading.Thread(target=typo).start()
+
+
+def test_eventlet_client_in_a_thread(zookeeper):
+    client = zookeeper.client(handler=SequentialEventletHandler())
+    threading.Thread(target=client.create, args=["/a"]).start()
+
+
+def test_listener_restarts_its_client(zookeeper):
+    client = zookeeper.client()
+    client.add_listener(lambda state: state == "LOST" and client.start())
+    zookeeper.expire(client)
+
+
+def test_slow_listener_ends_the_session(zookeeper):
+    client, states = zookeeper.client(), []
+    client.add_listener(lambda state: states.append(state) or time.sleep(10 if len(states) == 2 else 0))
+    zookeeper.lose_reply(client)
+    client.create_async("/a")
+    time.sleep(30)
+    assert "LOST" in states
+
+
+@pytest.mark.usefixtures("zookeeper")
+class TestCase(unittest.TestCase):
+    def test_skip_after_a_typo(self):
+        eventlet.spawn(typo)
+        time.sleep(1)
+        self.skipTest("nothing has happened")
+
+
+@pytest.fixture(scope="module")
+def early_client():
+    client = KazooClient(NOWHERE)
+    client.start()
+    yield client
+    client.create("/in-the-last-teardown")
+    client.stop()
+
+
+def test_early_client(early_client, zookeeper):
+    assert zookeeper.clients == [early_client]
+
+
+def test_thread_outlives_its_client(early_client, zookeeper):
+    def poll():
+        while True:
+            early_client.exists("/")
+
+    threading.Thread(target=poll, daemon=True).start()
+
+
+def test_typo_in_a_teardown(early_client, zookeeper):
+    early_client.exists("/in-the-last-teardown", watch=typo)
+
+
+@pytest.mark.parametrize("client", ["none", "stopped"])
+def test_faults_without_a_client(zookeeper, client):
+    if client == "stopped":
+        zookeeper.client().stop()
+    with zookeeper.random_faults():
+        time.sleep(1)
+
+
+def test_faults_with_a_passing_client(zookeeper):
+    with zookeeper.random_faults():
+        zookeeper.client().stop()
+
+
+@pytest.mark.parametrize("way", ["skip", "xfail"])
+def test_first_seed_gives_up(zookeeper, way):
+    if zookeeper.seed == 1:
+        getattr(pytest, way)("no conflict in this run")
+    assert zookeeper.seed != 3
+
+
+def test_pickled_time(zookeeper):
+    now = datetime.now(UTC)
+    assert pickle.loads(pickle.dumps(now)) == now
+
+
+def test_late_import_of_urllib3(zookeeper):
+    import urllib3  # noqa: F401
 
 
 def test_exit(zookeeper):

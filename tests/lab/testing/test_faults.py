@@ -62,6 +62,22 @@ def test_an_expiry_deletes_ephemeral_znodes_after_the_client_was_warned(zookeepe
     assert (states, client.exists("/mine")) == (["SUSPENDED", "LOST", "CONNECTED"], None)
 
 
+def test_a_listener_can_wait_for_a_lock(zookeeper):
+    client, lock, states = zookeeper.client(timeout=20), threading.Lock(), []
+
+    def note(state):
+        with lock:
+            states.append(state)
+
+    client.add_listener(note)
+    zookeeper.lose_reply(client)
+    with lock, pytest.raises(ConnectionLoss):
+        client.create("/a")
+    zookeeper.heal(client)
+
+    assert states == ["SUSPENDED", "CONNECTED"]
+
+
 def test_a_slow_client_is_overtaken(zookeeper):
     slow, fast = zookeeper.client(timeout=20), zookeeper.client()
     zookeeper.slow(slow, 2)

@@ -1,43 +1,25 @@
 """These tests run pytest with the plugin in a student's own folder, as an installed package provides it."""
 
-import os
 import re
 import shlex
 import shutil
 from pathlib import Path
-from xml.etree import ElementTree
 
 import pytest
 
-from tests.commands import ROOT, python
+from tests.commands import ROOT
 from tests.lab.testing import student_project, test_faults
+from tests.lab.testing.student_folder import PLUGIN, new_folder, run_pytest
 
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
-    """A project that has its own module ``app``. Our package is laid out as in the wheel."""
-    top = tmp_path_factory.mktemp("student")
-    package = top / "installed" / "k8s_zk_template"
-    package.mkdir(parents=True)
-    shutil.copy(ROOT / "k8s_zk_template.py", package / "__init__.py")
-    (package / "lab").symlink_to(ROOT / "lab")
+    """A project that has its own module ``app``."""
+    top = new_folder(tmp_path_factory.mktemp("student"))
     shutil.copy(student_project.__file__, top / "test_project.py")
     shutil.copy(test_faults.__file__, top)
     (top / "app.py").write_text('OWNER = "student"')
     return top
-
-
-def run_pytest(folder, *arguments):
-    """Return the report of each test's failure by the test's name, or None if the test has not failed."""
-    environment = os.environ | {
-        "PYTHONPATH": str(folder / "installed"),
-        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-    }
-    options = ("-p", "k8s_zk_template._testing.plugin", "--junitxml=report.xml")
-    process = python("-m", "pytest", *options, *arguments, cwd=folder, env=environment, timeout=230)
-    assert process.returncode in (0, 1), process.stdout + process.stderr
-    cases = ElementTree.parse(folder / "report.xml").iter("testcase")
-    return {case.get("name"): case.findtext("failure") or case.findtext("error") for case in cases}
 
 
 @pytest.fixture(scope="module")
@@ -60,7 +42,21 @@ def test_a_bug_outside_the_tests_own_thread_fails_the_test(failures, place):
         ("test_no_reply_to_lose", "had no effect"),
         ("test_deadlock", "take_lock is at"),
         ("test_endless_loop", "hangs"),
-        ("test_thread", "does not support a thread"),
+        ("test_loop_with_a_bare_except", "test_loop_with_a_bare_except is at"),
+        ("test_caught_refusal[process]", "does not support another process"),
+        ("test_caught_refusal[command]", "do not support the command"),
+        ("test_caught_refusal[debugger]", "a debugger cannot stop"),
+        ("test_caught_refusal[client at import]", "create it in a function"),
+        ("test_caught_assertion_of_a_green_thread", "no code handled it"),
+        ("test_own_excepthook", "NameError"),
+        ("test_eventlet_client_in_a_thread", "cannot be used from another"),
+        ("test_listener_restarts_its_client", "waits for its own client"),
+        ("test_skip_after_a_typo", "NameError"),
+        ("test_typo_in_a_teardown", "NameError"),
+        ("test_faults_without_a_client[none]", "had no client"),
+        ("test_faults_without_a_client[stopped]", "had no client"),
+        ("test_first_seed_gives_up[skip]", "--zookeeper-seed 3"),
+        ("test_first_seed_gives_up[xfail]", "--zookeeper-seed 3"),
         ("test_exit", "without a result"),
     ],
 )
@@ -68,16 +64,29 @@ def test_a_failure_names_its_cause(failures, test, cause):
     assert cause in failures[test]
 
 
-@pytest.mark.parametrize("test", ["test_own_app", "test_fresh_state", "test_expected_failure"])
+@pytest.mark.parametrize(
+    "test",
+    [
+        "test_own_app",
+        "test_fresh_state",
+        "test_expected_failure",
+        "test_slow_listener_ends_the_session",
+        "test_early_client",
+        "test_thread_outlives_its_client",
+        "test_faults_with_a_passing_client",
+        "test_pickled_time",
+        "test_late_import_of_urllib3",
+    ],
+)
 def test_a_correct_test_passes(failures, test):
     assert failures[test] is None
 
 
-def test_the_printed_command_repeats_a_failure_exactly(folder, failures):
-    report = failures["test_third_seed"]
-    arguments = shlex.split(re.search("Repeat: pytest (.*)", report)[1])
+@pytest.mark.parametrize("test", ["test_third_seed", "test_threads_in_a_seed"])
+def test_the_printed_command_repeats_a_failure_exactly(folder, failures, test):
+    arguments = shlex.split(re.search("Repeat: pytest (.*)", failures[test])[1])
 
-    assert run_pytest(folder, *arguments) == {"test_third_seed": report}
+    assert run_pytest(folder, *arguments) == {test: failures[test]}
 
 
 @pytest.mark.parametrize("test", ["test_third_seed", "test_stale_read"])
@@ -96,6 +105,36 @@ def test_other_tests_load_nothing_even_with_their_own_fixture_of_that_name(folde
     )
 
     assert run_pytest(folder, "test_other.py") == {"test_other": None}
+
+
+def test_an_old_pytest_runs_other_tests_and_explains_the_fixture(folder):
+    (folder / "test_old.py").write_text("def test_other(): pass\ndef test_ours(zookeeper): pass\n")
+    (folder / "old.py").write_text(
+        f"import pytest\ndel pytest.version_tuple, pytest.StashKey\npytest_plugins = ['{PLUGIN}']\n"
+    )
+
+    failures = run_pytest(folder, "test_old.py", plugin="old")
+
+    assert failures["test_other"] is None
+    assert "pip install --upgrade pytest" in failures["test_ours"]
+
+
+def test_only_a_test_that_uses_a_client_started_at_import_fails(folder):
+    (folder / "test_import.py").write_text(
+        "import sys, pytest\n"
+        "from kazoo.client import KazooClient\n"
+        "zk = KazooClient('127.0.0.1:1')\n"
+        "if sys.argv[0].endswith('run_server.py'):  # pytest's first process has no server\n"
+        "    zk.start()\n"
+        "    zk.create('/at-import')\n"
+        "def test_other(zookeeper): assert not zookeeper.client().exists('/at-import')\n"
+        "def test_user(zookeeper): zk.exists('/')\n"
+    )
+
+    failures = run_pytest(folder, "test_import.py", "--zookeeper", "simulated", "--zookeeper-seeds", "1")
+
+    assert failures["test_other"] is None
+    assert "create it in a function" in failures["test_user"]
 
 
 def test_the_faults_have_the_same_effects_on_simulated_servers(folder):

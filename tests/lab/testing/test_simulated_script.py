@@ -51,10 +51,23 @@ def test_monkey_patched_threads_run(run):
     assert run(f"{PATCH}{CONNECT}{code}print(zk.get('/a')[0])").stdout == "b''\n"
 
 
+def test_a_script_ends_after_its_threads_except_for_daemons(run):
+    code = (
+        "import sys, threading\nfrom concurrent.futures import ThreadPoolExecutor\n"
+        "threading.Thread(target=threading.Event().wait, daemon=True).start()\n"
+        "pool = ThreadPoolExecutor()\npool.submit(lambda: print(zk.create('/a')))\n"
+        "threading.Timer(5, print, ['late']).start()\nsys.exit(7)\n"
+    )
+
+    process = run(CONNECT + code)
+
+    assert (process.returncode, process.stdout) == (7, "/a\nlate\n")
+
+
 @pytest.mark.parametrize(
     ("code", "name"),
     [
-        ("import threading; threading.Thread().start()", "threading.Thread"),
+        ("import threading; threading.Thread(target=zk.get, args='/').start()", "threading.Thread"),
         ("import threading; threading.Event().wait()", "threading.Event"),
         ("import subprocess; subprocess.run('true')", "subprocess"),
         ("import socket; socket.socket()", "socket"),

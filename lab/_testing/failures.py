@@ -1,0 +1,130 @@
+"""This module records the failures of a run where the program cannot catch them.
+
+Python, eventlet and kazoo only print the exception that ends a thread, a watch or a callback. A refusal and
+the time limit are exceptions in the program's own code, which a bare ``except:`` would swallow.
+"""
+# ruff: noqa: SLF001 (eventlet has no public hook for the start of a green thread)
+
+import logging
+import sys
+import threading
+from collections.abc import Callable
+from functools import partial
+from types import SimpleNamespace
+from typing import Any, NoReturn
+
+from eventlet import getcurrent, greenpool, greenthread, hubs
+from eventlet.green import threading as green_threading
+from greenlet import GreenletExit
+
+# The loggers that report an exception in a watch or a callback. A state listener's is caught in listeners.py.
+_LOGGERS = ("kazoo.handlers.eventlet", "kazoo.recipe.watchers", "kazoo.recipe.cache", "concurrent.futures")
+
+
+class Failures:
+    """Records failures from now until the process ends. Create it before the program is imported.
+
+    Attributes:
+        final: The refusals and time limits, oldest first. Nothing takes them back.
+        unhandled: The exceptions that no code has received, oldest first. A call of a green thread's
+            ``wait`` receives that thread's exception.
+        threads: The green threads that are running, oldest first.
+    """
+
+    def __init__(self) -> None:
+        self.final: list[BaseException] = []
+        self.unhandled: list[BaseException] = []
+        self.threads: dict[Any, None] = {}
+        self._watch_green_threads()
+        for module in (threading, green_threading):  # the latter is a copy, with globals of its own
+            self._watch_threads(module.Thread.run.__globals__)
+        for name in _LOGGERS:
+            self._listen_to(logging.getLogger(name))
+
+    def refuse(self, message: str) -> NoReturn:
+        """Fail the run, because the program does something that cannot work here."""
+        self.final.append(NotImplementedError(message))
+        raise self.final[-1]
+
+    def add(self, error: BaseException | None) -> None:
+        """Note that ``error`` has ended a thread, a watch or a listener."""
+        if error is not None and error not in self.unhandled:
+            self.unhandled.append(error)
+
+    def first(self, ignored: tuple[type[BaseException], ...] = ()) -> BaseException | None:
+        """Return the likely cause of all other failures, if there is any.
+
+        Args:
+            ignored: The kinds of unhandled exceptions that do not count.
+        """
+        for error in self.unhandled:
+            if not isinstance(error, ignored) and error not in self.final:
+                # DataWatch calls a function of two arguments while it handles a TypeError of its own.
+                error.__suppress_context__ |= isinstance(error.__context__, TypeError)
+                error.add_note(
+                    "This exception ended a thread, a watch or a listener, and no code handled it."
+                )
+                return next((each for each in self.final if isinstance(each, NotImplementedError)), error)
+        return next(iter(self.final), None)
+
+    def _run_thread(self, function: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:
+        thread = getcurrent()
+        self.threads[thread] = None
+        try:
+            return function(*arguments, **keywords)
+        except (GreenletExit, KeyboardInterrupt):
+            raise
+        except BaseException as error:
+            self.add(error)
+            raise
+        finally:
+            self.threads.pop(thread, None)
+
+    def _watch_green_threads(self) -> None:
+        main, wait, spawn_n = greenthread.GreenThread.main, greenthread.GreenThread.wait, greenthread._spawn_n
+
+        def watched_main(thread: Any, function: Any, arguments: Any, keywords: Any) -> None:
+            main(thread, partial(self._run_thread, function), arguments, keywords)
+
+        def watched_spawn_n(seconds: float, function: Any, arguments: Any, keywords: Any) -> Any:
+            return spawn_n(seconds, partial(self._run_thread, function), arguments, keywords)
+
+        def wait_and_receive(thread: Any) -> Any:
+            try:
+                return wait(thread)
+            except BaseException as error:
+                if error in self.unhandled:
+                    self.unhandled.remove(error)
+                raise
+
+        greenthread.GreenThread.main = watched_main
+        greenthread.GreenThread.wait = wait_and_receive
+        greenthread._spawn_n = watched_spawn_n
+        # The event loop prints the exceptions of timers and links, and a pool those of its spawn_n.
+        hubs.get_hub().debug_exceptions = True
+        hubs.hub.traceback = SimpleNamespace(print_exception=lambda _, error, __: self.add(error))
+        greenpool.traceback = SimpleNamespace(print_exc=lambda: self.add(sys.exception()))
+
+    def _watch_threads(self, module: dict[str, Any]) -> None:
+        """See a Thread's exception before ``threading.excepthook`` does, which a program can replace."""
+        make_hook = module["_make_invoke_excepthook"]
+
+        def note_and_invoke(invoke: Callable[[Any], None], thread: Any) -> None:
+            if not isinstance(sys.exception(), SystemExit | GreenletExit):  # these end a thread normally
+                self.add(sys.exception())
+                invoke(thread)
+
+        module["_make_invoke_excepthook"] = lambda: partial(note_and_invoke, make_hook())
+
+    def _listen_to(self, logger: Any) -> None:
+        """Replace the logger's methods. A handler would miss the errors if the program silences kazoo."""
+        warning = logger.warning
+
+        def warn(*arguments: Any, exc_info: bool = False) -> None:
+            if exc_info:
+                self.add(sys.exception())
+            else:
+                warning(*arguments)
+
+        logger.warning = warn
+        logger.exception = lambda *_: self.add(sys.exception())
