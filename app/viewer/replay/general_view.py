@@ -34,6 +34,10 @@ def _lines(data: str) -> str:
     return "\n".join(f"{visible(name, 20)}={shown(value)}" for name, value in fields.items())
 
 
+def _ending(path: str) -> str:
+    return path if len(path) <= _LONGEST_PATH else f"…{path[1 - _LONGEST_PATH :]}"
+
+
 def _inline(data: str) -> str:
     return _lines(data).replace("\n", ", ")
 
@@ -48,6 +52,7 @@ class GeneralView(View):
         self._znodes: dict[str, Lane] = {}
         self._others = Lane("other znodes", "znode", 1, 2)
         self._root = ""  # the beginning that all paths share, which is left out
+        self._endings: Counter[str] = Counter()  # how many paths have each shortened form
         self._requesting: set[int | None] = set()  # the operations that send requests
 
     def prepare(self) -> str:
@@ -59,6 +64,7 @@ class GeneralView(View):
                 uses[path] += weight
         parents = [posixpath.dirname(path) for path in uses if path.startswith("/")]
         self._root = f"{posixpath.commonpath(parents).rstrip('/')}/" if parents else "/"
+        self._endings.update(_ending(self._whole_text(path)) for path in uses)
         self._requesting = {event["operation"] for event in self.material.of_kind("request")}
         for rank, (path, _) in enumerate(uses.most_common()):
             if rank < _MOST_ZNODES - (len(uses) > _MOST_ZNODES):
@@ -76,9 +82,12 @@ class GeneralView(View):
         return text if self._root == "/" else f"{text} All paths begin with {visible(self._root)}."
 
     def _path_text(self, path: str) -> str:
-        """Return a path with a shortened beginning, because its end usually tells more."""
-        text = visible(short_ids(path if self._root == "/" else path.removeprefix(self._root)))
-        return text if len(text) <= _LONGEST_PATH else f"…{text[1 - _LONGEST_PATH :]}"
+        """Return a path with a shortened beginning, unless another path would then look the same."""
+        text = self._whole_text(path)
+        return text if self._endings[_ending(text)] > 1 else _ending(text)
+
+    def _whole_text(self, path: str) -> str:
+        return visible(short_ids(path if self._root == "/" else path.removeprefix(self._root)))
 
     def explanation(self, call: Call) -> str:
         """Point out an operation that has succeeded without asking ZooKeeper, such as a read from a cache."""
@@ -97,7 +106,7 @@ class GeneralView(View):
         if (znode := self.state.znodes.get(path)) is None:
             return State("absent" if self.is_simulated else "not seen")
         data, version = znode.get("data", ""), znode.get("version", 0)
-        return State(_lines(data), f"version {version}", f"#{version}", self.palette.colour(data))
+        return State(_lines(data), f"version {version}", f"v{version}", self.palette.colour(data))
 
     def lane_of(self, path: str) -> Lane | None:
         """Return a znode's lane."""

@@ -116,9 +116,15 @@ class _Packer:
         }
 
     def _focus(self) -> float:
-        """Return the step that shows a violation best: the end of its last operation, or else the verdict."""
+        """Return the step that shows a violation best: the end of its last operation, or else the verdict.
+
+        Without any operation that proves it, as after a failed assertion, this is the last change of a znode.
+        """
         last = max(self._proof, key=self._end, default=None)
-        if last is None or (not last.label and self._length - last.began <= _NEAR_THE_END):
+        if last is None:
+            changes = (number for number, step in enumerate(self._board.steps) if step.kind == "change")
+            return max(changes, default=self._length - 1)
+        if not last.label and self._length - last.began <= _NEAR_THE_END:
             return self._length - 1
         return min(self._end(last), self._length - 1)
 

@@ -168,17 +168,25 @@ class Viewer {
     return [track.toShared(first), track.toShared(track.scene.focus)];
   }
 
+  /** Return the step that shows a failure best, or null. A test can fail without operations that prove it. */
+  failureStep() {
+    const { track } = this.panels[0];
+    const { view, verdict, focus } = track.scene;
+    const hasFailed = this.showsVerdict && view === "general" && verdict && verdict.outcome !== "held";
+    return this.witnessRange()?.[1] ?? (hasFailed ? track.toShared(focus) : null);
+  }
+
   /** @param {Place} place */
   stepOf(place) {
     const { track } = this.panels[0];
     if (typeof place === "number") return place;
     if (place === "last-operation") return track.toShared(track.scene.lastOperation);
-    return { start: 0, end: track.length - 1, witness: this.witnessRange()?.[1] ?? 0 }[place];
+    return { start: 0, end: track.length - 1, witness: this.failureStep() ?? 0 }[place];
   }
 
   openAtWitness() {
-    if (!this.witnessRange()) return;
-    this.dim = true;
+    if (this.failureStep() === null) return;
+    this.dim = this.witnessRange() !== null;
     this.player.playing = false;
     this.chooseWindow();
     this.player.seek(this.stepOf("witness"));

@@ -14,7 +14,7 @@ from app.viewer.replay.scene_packing import MARGIN, PART_LENGTH
 from app.viewer.replay.storyboard import Step
 from app.viewer.replay.value_formatting import Palette, shown
 from tests.app.viewer.replay.runs import parts_of, shown_at, texts_of
-from tests.app.viewer.replay.traces import PODS, TraceBuilder, crash_of_a_pod
+from tests.app.viewer.replay.traces import PODS, TraceBuilder, crash_of_a_pod, failed_test
 
 
 def only_scene(builder):
@@ -219,6 +219,15 @@ def test_unknown_module_gets_a_lane_for_each_client_and_znode():
     scene = only_scene(builder)
     assert (scene["view"], [lane["name"] for lane in scene["lanes"]]) == ("general", ["ada", "/greeting"])
     assert at_the_end(scene)["/greeting"]["detail"] == "version 4"
+
+
+def test_znodes_whose_long_paths_end_alike_have_different_names():
+    scene = only_scene(failed_test([f"/{owner}/{'long' * 10}" for owner in "ab"]))
+    assert len({lane["name"] for lane in scene["lanes"]}) == 3
+
+
+def test_znode_version_is_not_written_like_a_counter():
+    assert at_the_end(only_scene(failed_test(["/a"])))["/a"]["brief"] == "v2"
 
 
 def test_unknown_module_that_uses_replicas_gets_the_quorum_view():

@@ -11,7 +11,7 @@ from app.checker.verdict import Verdict
 from app.viewer import Chapter, page, replay_data, replay_script, replay_style
 from tests.app.checker.making import write
 from tests.app.viewer.replay.runs import recorded
-from tests.app.viewer.replay.traces import PODS, TraceBuilder, crash_of_a_pod
+from tests.app.viewer.replay.traces import PODS, TraceBuilder, crash_of_a_pod, failed_test
 from tests.chromium import serious_faults
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
@@ -99,6 +99,15 @@ def test_page_opens_at_the_violation_with_the_naive_version_above_the_full(view,
     assert cards(tab, 0).items() >= naive.items()
     assert cards(tab, 1).items() >= full.items()
     assert tab.locator("circle.replay-number").count() == tab.locator(".replay-proof li").count() > 1
+
+
+def test_failure_without_a_witness_opens_at_the_last_write_and_g_returns_there(open_html):
+    tab = open_html(page("test", [], failed_test(["/a", "/b"]).trace()))
+    opening = step_of(tab)
+    assert "/b now holds" in tab.inner_text(".replay-sentence")
+    go_to(tab, 0)
+    tab.keyboard.press("g")
+    tab.wait_for_selector(f'.replay[data-step="{opening}"]')
 
 
 @pytest.mark.parametrize("view", VIEWS)

@@ -87,6 +87,20 @@ class TraceBuilder:
         return read_trace(self.text().split("\n"))
 
 
+def failed_test(paths):
+    """Return the builder of a test that sets these znodes, reads one, and fails without a witness."""
+    builder = TraceBuilder(workload="cache")
+    builder.invoke("write", "hello")
+    for number, path in enumerate(paths, 50):
+        builder.act("request", request=number, message=number, op="set", code=None, path=path, data="hello")
+        builder.act(
+            "znode", path=path, change="changed", zxid=number, data="hello", version=2, request=number
+        )
+    builder.act("request", request=99, message=99, op="get", code=None, path=paths[0])
+    builder.add("verdict", outcome="violated", sentence="assert 2 == 1", witness=[], scope="run")
+    return builder
+
+
 def crash_of_a_pod(expiry="znode"):
     """Return a builder in whose trace replica 1 stores a write after its pod has crashed.
 
