@@ -15,6 +15,7 @@ import pdb
 import shutil
 import sys
 import tempfile
+import threading
 import traceback
 import warnings
 from collections.abc import Generator
@@ -55,7 +56,9 @@ _REPORTING_HOOKS = (
 )
 _NO_DEBUGGER = "a debugger cannot stop in a test that uses the fixture zookeeper: use print and the replay"
 _OBJECTS_PER_COLLECTION = 100_000  # a run is short, and most of its objects stay
+_COLLECTION_S = 300
 _CLEAN_UP_S = 30
+_START_THREAD = threading.Thread.start
 _HAS_REPLIED = 97  # an exit status that a test's own os._exit is unlikely to have
 
 
@@ -71,6 +74,7 @@ class _RunServer:
         self._log = os.dup(2)
         os.dup2(2, 1)
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a test must not read our requests, or wait for them
+        faulthandler.dump_traceback_later(_COLLECTION_S, exit=True, file=self._log)
         self.settings = json.loads(self._requests.readline())
         self._folder = Path(self.settings["folder"], "run")
         self._reports: list[pytest.TestReport] = []
@@ -101,6 +105,9 @@ class _RunServer:
         vars(config.option).update(_NEUTRAL_OPTIONS, basetemp=self._folder / "pytest")
         for name in _UNWANTED_PLUGINS:
             config.pluginmanager.set_blocked(name)
+        if not self.settings["hosts"]:
+            # Plugins start threads that wait on sockets, which would stop virtual time. No run needs them.
+            threading.Thread.start = lambda thread: None if thread.daemon else _START_THREAD(thread)  # type: ignore[method-assign, assignment]
         return (yield)
 
     def pytest_plugin_registered(self, plugin: object, manager: pytest.PytestPluginManager) -> None:
@@ -111,7 +118,9 @@ class _RunServer:
             with suppress(ValueError):  # the plugin does not have this hook
                 getattr(manager.hook, name)._remove_plugin(plugin)  # noqa: SLF001
 
-    def pytest_sessionstart(self) -> None:
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_collection(self) -> None:
+        threading.Thread.start = _START_THREAD  # type: ignore[method-assign]
         pdb.set_trace = lambda *_, **__: self._failures.refuse(_NO_DEBUGGER)  # breakpoint() calls it
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
@@ -123,6 +132,7 @@ class _RunServer:
         try:
             self._imported.retire(self._failures.refuse)
             self._blocking.handlers.clear()
+            faulthandler.cancel_dump_traceback_later()
             self._serve({item.nodeid.partition("::")[2]: item for item in session.items})
         except Exception:  # noqa: BLE001 (the user's process shows the log)
             os.write(self._log, traceback.format_exc().encode())

@@ -119,6 +119,18 @@ def test_an_old_pytest_runs_other_tests_and_explains_the_fixture(folder):
     assert "pip install --upgrade pytest" in failures["test_ours"]
 
 
+def test_a_plugins_server_thread_does_not_stop_the_simulation(folder):
+    (folder / "test_small.py").write_text("def test_small(zookeeper): zookeeper.client()\n")
+    (folder / "serving.py").write_text(
+        "import socket, threading\n"
+        "def pytest_configure():\n"
+        "    threading.Thread(target=socket.create_server(('127.0.0.1', 0)).accept, daemon=True).start()\n"
+    )
+    options = ("-p", "serving", "--zookeeper", "simulated", "--zookeeper-seeds", "1")
+
+    assert run_pytest(folder, "test_small.py", *options) == {"test_small": None}
+
+
 def test_only_a_test_that_uses_a_client_started_at_import_fails(folder):
     (folder / "test_import.py").write_text(
         "import sys, pytest\n"
