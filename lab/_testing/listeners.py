@@ -15,8 +15,6 @@ from kazoo.client import CLOSED_STATES
 from kazoo.handlers.utils import AsyncResult
 from kazoo.protocol.states import KeeperState
 
-from lab.simulated.kazoo_client import Client
-
 _MISTAKE = (
     "a state listener waits for its own client, which cannot answer until the listener returns: "
     "move that work into a function, and start it with client.handler.spawn"
@@ -43,7 +41,7 @@ class Listeners:
         client._make_state_change = self._notify
         client._safe_close = partial(self._close, client._safe_close)
         client.handler.async_result = partial(_Result, self)
-        if isinstance(client, Client):
+        if getattr(client, "is_simulated", False):
             client._session_callback = partial(self._leave_the_hub, client._session_callback)
 
     def _notify(self, state: str) -> None:

@@ -39,11 +39,13 @@ class Destination(Protocol):
 
     Attributes:
         servers: A connection string of the current environment, without a chroot.
-        root: The znode below which all clients stay, or an empty text.
     """
 
     servers: str
-    root: str
+
+    @property
+    def root(self) -> str:
+        """The znode below which all clients stay, or an empty text."""
 
     def add_client(self, client: Any, link: Any) -> None:
         """Receive a new client and its link."""
