@@ -97,7 +97,7 @@ def read_on(client, alive):
 
 def test_every_quorum_returns_the_last_write(client):
     for number in range(12):
-        value = b" any bytes \xff %d\n" % number
+        value = b" value-%d \xff\n" % number
         written = sorted(random.sample(ALL, NEEDED))
         write_on(client, value, written)
         if number % 3 == 2:

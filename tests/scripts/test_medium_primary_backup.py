@@ -167,7 +167,7 @@ def test_a_request_that_is_lost_before_it_has_an_effect_is_repeated(primary, bac
     assert_succeeded(answer, b"order", primary, backup)
 
 
-def test_a_late_backup_deletes_an_aborted_write(zookeeper, primary, backup):
+def test_a_write_with_a_late_backup_is_aborted_and_leaves_no_copy(zookeeper, primary, backup):
     zookeeper.cut(backup.zk)
     answer = primary.master_synchronous_write(b"order")
     assert_aborted(answer, "Although the backup is cut off")

@@ -52,13 +52,13 @@ EXPERIMENTS = {
     "early ACK": (MEDIUM, FETCH, f"{ACK}; {FETCH}", 1, "VERDICT violated: b'order-1'"),
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", 1, "VERDICT violated: b'order-3'"),
     "print in the read": (HARD, WRITE_BACK, f"print('mine'); {WRITE_BACK}", 0, "(?s)(mine.*){4}"),
-    "no write-back": (HARD, WRITE_BACK, "pass", 1, "VERDICT violated: .* blue after pink"),
+    "no write-back": (HARD, WRITE_BACK, "pass", 1, "VERDICT violated: .* blue, although pink"),
     "znode versions": (
         HARD,
         "copy: copy.version",
         "copy: copy.znode_version",
         1,
-        "VERDICT.* gold after blue",
+        "VERDICT.* gold, although blue",
     ),
     "a tuple": (EASY, '{"reducers": 3}', '{"shape": (2, 3)}', 0, "VERDICT held"),
     "one attempt": (EASY, "MAX_ATTEMPTS = 20", "MAX_ATTEMPTS = 1", 0, "reports a failure"),
@@ -70,7 +70,7 @@ EXPERIMENTS = {
         'story.write(b"black", alive=first[:-1])',
         'story.write(b"white", last); client.quorum_read = lambda _: b"pink"; story.read(first)',
         1,
-        "pink after white",
+        "pink, although white",
     ),
     "the cost of W=4": (HARD, "= 5, 3, 3", "= 5, 4, 2", 0, "2 of 5 replicas die.\n.*refused"),
     "an array as bytes": (HARD, 'b"green"', '__import__("numpy").eye(9).tobytes()', 0, r"read returns \\x00"),
@@ -126,7 +126,7 @@ def test_the_naive_read_is_stale_on_the_replicas_that_the_notes_read(run):
 
     (row,) = (" ".join(line.split()) for line in lines if "naive read finds" in line)
     assert row == "naive read finds gold v4 gold v4 blue v3 (blue v5) (blue v3)"
-    assert re.fullmatch("NOTES violated: .* stale gold after blue", lines[-2])
+    assert re.fullmatch("NOTES violated: .* gold, although blue is newer", lines[-2])
 
 
 def test_invalid_data_in_the_znode_is_reported_by_the_workers_and_ends_the_story(run):
@@ -171,7 +171,7 @@ def test_exactly_the_overlapping_quorums_hold(run, n):
 
         assert (status == 0) == (r + w > n), output
         if w >= r and r + w <= n:
-            assert "VERDICT violated: a read returned the stale" in output
+            assert "VERDICT violated: a read returned" in output
 
 
 @pytest.mark.parametrize("keep", [False, True])
