@@ -43,6 +43,8 @@ const BADGES = {
   "uses the reference": ["bad", "✗ uses the reference"],
   "not loaded": ["", "not tested"],
   "replaced": ["", "did not run all of your code"],
+  "cases only": ["", "lost points in a later step"],
+  "partly": ["", "some points lost"],
   "running": ["", "running …"],
   "not run": ["", "not run"],
 };
@@ -101,9 +103,10 @@ export function failedCase({ message, input, expected, got }) {
  */
 function functionRow(result, hasOwnCause, hasTotal, { edit, play, playLabel = "▶ Play a counterexample" }) {
   const { name, status } = result;
+  const outcome = status === "passed" && hasTotal && result.total_points < result.max_total_points ? "cases only" : status;
   const link = button(name, "function-name quiet", () => edit(name));
   link.title = "Show in the editor";
-  const row = element("li", { "data-function": name, "data-status": status }, element("div", { class: "grade-row" }, link, badge(status)));
+  const row = element("li", { "data-function": name, "data-status": status }, element("div", { class: "grade-row" }, link, badge(outcome)));
   if (hasTotal) {
     const [points, most] = [result.total_points, result.max_total_points].map((number) => Number(number.toFixed(1)));
     row.append(element("small", { class: "muted" }, `${points} of ${most} points in all steps`));
@@ -121,7 +124,8 @@ function functionRow(result, hasOwnCause, hasTotal, { edit, play, playLabel = "�
  * @param {boolean} isRunning
  */
 function stepHeading({ name, status, points, max_points: total, replaced = [] }, isRunning) {
-  const outcome = status === "passed" && replaced.length ? "replaced" : status;
+  const hasLostPoints = status === "passed" && points < total;
+  const outcome = status === "passed" && replaced.length ? "replaced" : hasLostPoints ? "partly" : status;
   const title = element("h3", {}, `${STEP_TITLES[name] ?? name} `, element("small", {}, `${points} of ${total}`));
   return element("div", { class: "grade-row step", "data-step": name }, title, badge(isRunning ? "running" : outcome));
 }
