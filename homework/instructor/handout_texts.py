@@ -160,7 +160,7 @@ def _write_command_reference(folder: Path) -> None:
     """Generate the page again from the handout's own Makefile and assignments, or else leave it out."""
     command = sys.executable, "-B", "-m", "docs.generate.commands"
     environment = os.environ | {"PYTHONPATH": str(folder.resolve())}
-    run = subprocess.run(command, cwd=folder, env=environment, capture_output=True, check=False)
+    run = subprocess.run(command, cwd=folder, env=environment, capture_output=True, check=False, timeout=600)
     if run.returncode:
         (folder / _COMMAND_REFERENCE).unlink(missing_ok=True)
         cause = run.stderr.decode(errors="replace").strip().rpartition("\n")[2]
