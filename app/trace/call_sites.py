@@ -21,6 +21,9 @@ _LIBRARY_FILES = (
     "app/compat",
     "app/trace/",
     "app/zookeeper/",
+    "lab/_testing/failures",  # these three wrap a program's threads, listeners and requests
+    "lab/_testing/listeners",
+    "lab/_testing/plain_clients",
     "lab/simulated/",
 )
 _HARNESS_FILES = (

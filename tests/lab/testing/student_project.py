@@ -161,6 +161,10 @@ def test_eventlet_client_in_a_thread(zookeeper):
     threading.Thread(target=client.create, args=["/a"]).start()
 
 
+def test_eventlet_client(zookeeper):
+    assert not zookeeper.client(handler=SequentialEventletHandler()).create("/a")
+
+
 def test_listener_restarts_its_client(zookeeper):
     client = zookeeper.client()
     client.add_listener(lambda state: state == "LOST" and client.start())

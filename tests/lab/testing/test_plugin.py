@@ -89,7 +89,7 @@ def test_the_printed_command_repeats_a_failure_exactly(folder, failures, test):
     assert run_pytest(folder, *arguments) == {test: failures[test]}
 
 
-@pytest.mark.parametrize("test", ["test_third_seed", "test_stale_read"])
+@pytest.mark.parametrize("test", ["test_third_seed", "test_stale_read", "test_eventlet_client"])
 def test_a_failure_has_a_replay(failures, test):
     replay = Path(re.search("Replay: (.*)", failures[test])[1])
 
