@@ -14,7 +14,7 @@ from tests.commands import python
 grimp = pytest.importorskip("grimp", reason="grimp comes with import-linter, of requirements-dev.txt")
 
 # These modules are private to the project, and not to one of its packages.
-SHARED = ("app._old_names", "app._project")
+SHARED = ("app._old_names", "app._project", "homework.grading._call_limits")
 # These modules name a higher package in a string.
 NAMING_HIGHER_PACKAGES = {
     "app.compat",  # the table of moved modules, which is used only if a program imports an old name

@@ -24,7 +24,7 @@ def script_of(demo: str) -> dict[str, str] | None:
     file = DEMOS.get(demo)
     if file is None or not (TOP / file).is_file():
         return None
-    test = f"pytest tests/scripts/test_{file.removeprefix('demo_')} --zookeeper simulated"
+    test = f"pytest tests/scripts/{file.replace('demo_', 'test_', 1)} --zookeeper simulated"
     return {"file": file, "address": _address(file), "run": f"make demo {demo}", "test": test}
 
 
