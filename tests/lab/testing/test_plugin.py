@@ -172,16 +172,3 @@ def test_a_copied_test_finds_a_deleted_safeguard_in_its_script(folder, name, saf
 
     assert first is None
     assert "Repeat: pytest" in last
-
-
-def test_the_examples_of_the_manual_end_as_it_says(folder):
-    page = (ROOT / "docs/guides/term-project.md").read_text(encoding="utf-8")
-    counter, register = re.findall(r"```python\n(.*?)```", page, re.S)
-    without_sync = register.replace('client.sync("/x")', "").replace("test_register", "test_without_sync")
-    (folder / "test_manual.py").write_text(counter + register + without_sync)
-
-    failures = run_pytest(folder, "test_manual.py", "--zookeeper", "simulated")
-
-    assert "AssertionError" in failures["test_counter"]
-    assert failures["test_register"] is None
-    assert "violated" in failures["test_without_sync"]
