@@ -64,7 +64,7 @@ def test_the_reader_wins_each_task_and_then_fails_to_break_the_full_version(game
 
 
 def test_the_comparison_shows_the_write_back(game):
-    assert re.search(r"only with full:\n +B -> \d: store blue", game[0].stdout)
+    assert re.search(r"only with the correct version:\n +B -> \d: store blue", game[0].stdout)
 
 
 def test_the_saved_attack_can_be_played_again(game):
