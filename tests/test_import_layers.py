@@ -19,6 +19,7 @@ SHARED = ("app._old_names", "app._project", "homework.grading._call_limits")
 NAMING_HIGHER_PACKAGES = {
     "app.compat",  # the table of moved modules, which is used only if a program imports an old name
     "app.demo.demo_run",  # --simulated replaces the process with `python -m lab.simulated`
+    "homework.instructor.handout_texts",  # it runs the handout's own copy of a generator, in another process
     "lab.scenarios.exercise_command",  # the program's name in a usage message
 }
 

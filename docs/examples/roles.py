@@ -26,7 +26,6 @@ from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient
 from demo_medium_primary_backup import NO_REPLY, Backup, Primary, connect, say
 
 ROOT = "/roles"  # choose another one if you share the servers with other students
-DISKS = Path(tempfile.gettempdir(), "roles")
 INTERVAL_S = 2
 LIFETIME_S = 300  # a process in a pod goes on after you have closed the terminal, so it must end by itself
 
@@ -61,14 +60,14 @@ def master(zk: KazooClient) -> None:
 
 def backup(zk: KazooClient) -> None:
     """Replicate the jobs that a watch on ``zk`` finds."""
-    Backup(zk, DISKS / "backup")
+    Backup(zk, Path(tempfile.gettempdir(), "roles", "backup"))
     say("The backup is ready.")
     time.sleep(LIFETIME_S)
 
 
 def primary(zk: KazooClient) -> None:
     """Write one order in every round through ``zk``, and print the answer."""
-    server = Primary(zk, DISKS / "primary")
+    server = Primary(zk, Path(tempfile.gettempdir(), "roles", "primary"))
     for number in rounds():
         try:
             status = server.master_synchronous_write(b"order-%d" % number)["status"]

@@ -28,10 +28,10 @@ from homework.grading.result import FunctionResult, FunctionStatus
 from homework.grading.submission import (
     load_assignment,
     load_submission as load_submission,
+    loaded_files,
     reference_functions,
     use_reference,
 )
-from homework.grading.submission._loader import loaded_files
 
 LOOP_S = 10.0  # CPU time, so that a busy machine does not matter; a correct submission needs about 1 s
 _MAX_MESSAGE_LENGTH = 2000  # a submission can produce text of any length
