@@ -3,6 +3,7 @@
 import shutil
 import sys
 from dataclasses import replace
+from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -89,6 +90,11 @@ def test_a_solution_with_a_subfolder_passes_the_simulation(tmp_path, monkeypatch
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_a_second_file_is_not_taken_for_a_missing_library(layout, tmp_path):
     assert portability_warnings("quorum", submitted(layout, quorum_answers.RIGHT, tmp_path)) == []
+
+
+def test_a_starter_file_that_is_already_imported_does_not_hide_the_students_file(tmp_path):
+    import_module("homework.causal")
+    assert not any(complaints("quorum", submitted("another assignment", quorum_answers.RIGHT, tmp_path)))
 
 
 def test_loading_leaves_the_import_path_as_it_was(tmp_path):

@@ -94,11 +94,24 @@ class _OwnModules:
         sys.meta_path.remove(self)
         for name, spec in self._found.items():
             if getattr(sys.modules.get(name), "__spec__", None) is spec:
-                del sys.modules[name]
-                # Otherwise `from package import module` would still find the old module.
-                package, _, attribute = name.rpartition(".")
-                if package in sys.modules:
-                    vars(sys.modules[package]).pop(attribute, None)
+                _forget(name)
+
+
+def _forget(name: str) -> None:
+    """Make the next import of a module load it again."""
+    del sys.modules[name]
+    # Otherwise `from package import module` would still find the old module.
+    package, _, attribute = name.rpartition(".")
+    if package in sys.modules:
+        vars(sys.modules[package]).pop(attribute, None)
+
+
+def _forget_starter_files(folder: Path) -> None:
+    """Forget each imported starter file that would hide the student's file of that name in ``folder``."""
+    for file in folder.glob("[!_]*.py"):
+        module = sys.modules.get(f"homework.{file.stem}")
+        if module is not None and not hasattr(module, "__path__"):
+            _forget(f"homework.{file.stem}")
 
 
 def _location(spec: ModuleSpec | None) -> str | None:
@@ -130,11 +143,13 @@ def load_submission(file: Path, *, module_name: str = "answer", folder: Path | N
     """
     for earlier in _hooks():
         earlier.remove()
+    own_folder = (folder or file.resolve().parent).resolve()
+    _forget_starter_files(own_folder)
     module = sys.modules[module_name] = ModuleType(module_name)  # where a dataclass looks for its names
     module.__file__ = str(folder / file.name if folder else file)  # the student finds other files by it
     module.__package__ = "homework"
     # The hook remains until the next load, for imports inside the student's functions.
-    hook = _OwnModules(file, (folder or file.resolve().parent).resolve())
+    hook = _OwnModules(file, own_folder)
     sys.meta_path.insert(sys.meta_path.index(PathFinder), hook)
     try:
         StudentLoader(module_name, str(file)).exec_module(module)
