@@ -1,6 +1,6 @@
-"""This module carries the lines that a run has executed to coverage.py in the user's process (pytest-cov).
+"""This module carries the lines that a run has executed to pytest-cov in the user's process.
 
-coverage.py is imported only if the user's process is measuring.
+The package ``coverage`` is imported only if the user's process is measuring.
 """
 
 import importlib

@@ -9,7 +9,7 @@ EXAMPLES = [block.text for block in blocks("docs/guides/term-project.md") if blo
 def test_the_examples_end_as_the_page_says(tmp_path):
     counter, register = EXAMPLES
     without_sync = register.replace('client.sync("/x")', "").replace("test_register", "test_without_sync")
-    (new_folder(tmp_path) / "test_manual.py").write_text(counter + register + without_sync)
+    (new_folder(tmp_path) / "test_manual.py").write_text("\n".join([counter, register, without_sync]))
 
     failures = run_pytest(tmp_path, "test_manual.py", "--zookeeper", "simulated")
 
