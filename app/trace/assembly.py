@@ -201,7 +201,7 @@ class _Assembler:
             self._emit(event | {"participant": DEMO if target is None else victim, "operation": None})
 
     def _verdict(self, event: Event, source: _Process, raw_ns: int) -> None:
-        # A verdict's keys lack the prefix that keeps the naive and the full version apart.
+        # A verdict's keys lack the prefix that keeps the naive and the correct version apart.
         witness = {
             number
             for process, invoked_ns, wanted in event["witness"]

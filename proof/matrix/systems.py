@@ -544,7 +544,7 @@ _MOVES = 0.5
 class CausalStore:
     """Three lazy replicas, and clients that move between them.
 
-    Each act has two keys. On a single key the full version is even sequential, which would hide how it
+    Each act has two keys. On a single key the correct version is even sequential, which would hide how it
     differs from the stronger models. Replica 3 uses the follower that will be cut off.
 
     Args:

@@ -32,7 +32,7 @@ def split_acts(trace: Trace) -> list[Act]:
     """Return the acts of a trace. The first has the number 0, and has all events if the run has no acts."""
     acts = [Act(0, trace.header["title"])]
     variant = None
-    # An exercise runs only the full version's code, with a flaw patched in, so it must not be called that.
+    # An exercise runs only the correct version's code, with a flaw patched in, so it must not be called that.
     has_naive = any(event["kind"] == "chapter" and event["protocol"] == "notes" for event in trace.events)
     act_of_operation: dict[int, Act] = {}
     for event in trace.events:

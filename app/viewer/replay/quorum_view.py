@@ -56,7 +56,7 @@ class Content(NamedTuple):
 
 @lru_cache(maxsize=256)
 def content_of(data: str, znode_version: int) -> Content:
-    """Decode a replica's data. The full version stores a line of JSON with the version before the value."""
+    """Decode a replica's data. The correct version stores the version, as a JSON line, before the value."""
     line, newline, value = data.partition("\n")
     header = json_object(line) if newline else None
     if header and type(header.get("counter")) is int and isinstance(header.get("writer"), str):
@@ -229,7 +229,7 @@ class QuorumView(View):
         return Caption(Clause(f"{actor} sends {phrase} to "), label, colour)
 
     def _replies_needed(self, call: Call) -> int | None:
-        """Return how many replies end the full version's query phase, or None for any other protocol."""
+        """Return how many replies end the correct version's query phase, or None for any other protocol."""
         if not self._sizes or call not in self._versioned:
             return None
         return int(
@@ -237,7 +237,7 @@ class QuorumView(View):
         )
 
     def _is_past_query(self, call: Call) -> bool:
-        """Return whether an operation of the full version has enough replies, and has begun to write."""
+        """Return whether an operation of the correct version has enough replies, and has begun to write."""
         needed = self._replies_needed(call) if call in self._sent else None
         return needed is not None and len(call.notes) >= needed
 

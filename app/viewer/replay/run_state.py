@@ -111,7 +111,7 @@ class RunState:
 
 
 def key_name(key: str) -> str:
-    """Return a history's key without the prefix that keeps the naive and the full version apart."""
+    """Return a history's key without the prefix that keeps the naive and the correct version apart."""
     prefix, slash, name = key.partition("/")
     return name if slash and prefix in ("notes", "full") else key
 

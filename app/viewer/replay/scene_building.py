@@ -75,7 +75,7 @@ def replay_data(trace: Trace | str, scenes: Collection[str | int] | None = None)
 
 
 def comparison_data(
-    naive: Trace | str, full: Trace | str, labels: tuple[str, str] = ("Naive version", "Full version")
+    naive: Trace | str, full: Trace | str, labels: tuple[str, str] = ("Naive version", "Correct version")
 ) -> Data:
     """Return the data of a replay that shows the last act of one run above the last act of another.
 
@@ -248,7 +248,7 @@ def _scene_data(scene: Scene, name: str, sources: dict[tuple[str, int, str, str]
         "id": name,
         "act": act.number,
         "title": visible(act.title),
-        "label": {"naive": "Naive version", "full": "Full version"}.get(act.variant or "")
+        "label": {"naive": "Naive version", "full": "Correct version"}.get(act.variant or "")
         or visible(act.title),
         "variant": act.variant,
         "view": scene.view,

@@ -18,7 +18,7 @@ from tests.proof.simulation.playing import scenes
 pytestmark = pytest.mark.slow
 
 SEEDS = int(os.environ.get("CAUSAL_SEEDS", "4"))
-# The full version, the naive version, each guarantee alone, and all but each guarantee.
+# The correct version, the naive version, each guarantee alone, and all but each guarantee.
 CHOICES = ("0123", "none", "0", "1", "2", "3", "123", "023", "013", "012")
 
 

@@ -95,7 +95,7 @@ def cards(tab, panel=0):
 )
 def test_page_opens_at_the_violation_with_the_naive_version_above_the_full(view, naive, full, open_demo):
     tab = open_demo(view)
-    assert tab.locator(".replay-stage strong").all_inner_texts() == ["Naive version", "Full version"]
+    assert tab.locator(".replay-stage strong").all_inner_texts() == ["Naive version", "Correct version"]
     assert cards(tab, 0).items() >= naive.items()
     assert cards(tab, 1).items() >= full.items()
     assert tab.locator("circle.replay-number").count() == tab.locator(".replay-proof li").count() > 1
@@ -218,7 +218,7 @@ def test_diagram_is_saved_as_an_svg_file_that_needs_no_style_sheet(open_demo):
         tab.get_by_role("button", name="Save as SVG").click()
     picture = ET.parse(download.value.path()).getroot()
     texts = [element.text for element in picture.iterfind(".//{*}text")]
-    assert {"Naive version: violated", "Full version: held", "write blue-1"} <= set(texts)
+    assert {"Naive version: violated", "Correct version: held", "write blue-1"} <= set(texts)
     assert picture.find("{*}rect").get("fill") == "rgb(255, 255, 255)"
     assert not [element for element in picture.iter() if {"class", "style"} & set(element.attrib)]
 
