@@ -23,6 +23,7 @@ from tests.app.classroom.live.test_lesson import SEEN
 FOLDER = TOP / "docs" / "screenshots"
 TIMEOUT_MS = 60_000
 SIZES = ((1366, 768), (1920, 1080))
+_LARGE_STEP = 2  # the page links to every step in the first size, and shows this one in the second
 COLOURS = 96  # a palette image has a tenth of the size, with no noticeable loss
 
 
@@ -66,7 +67,7 @@ TRIES = 12  # clicks per step; a step needs at most four, but restarts if a writ
 
 
 def take_screenshots(studio: ScreenshotSession) -> None:
-    """Capture each lesson step in both sizes, and then the dark theme and the phone layout."""
+    """Play the lesson, and capture each of its steps."""
     page = studio.open(SIZES[0])
     page.click("#lesson-open")
     for number, (selector, *words) in enumerate(SEEN, 1):
@@ -77,7 +78,7 @@ def take_screenshots(studio: ScreenshotSession) -> None:
                 break
         wait_for_text(page, selector, *words)
         page.wait_for_timeout(1500)  # pictures load, colours fade
-        for size in SIZES:
+        for size in SIZES if number == _LARGE_STEP else SIZES[:1]:
             page.set_viewport_size({"width": size[0], "height": size[1]})
             page.wait_for_timeout(400)
             save_screenshot(page, f"step-{number}-{size[0]}")
@@ -87,14 +88,6 @@ def take_screenshots(studio: ScreenshotSession) -> None:
             studio.cluster.settled()
             page.wait_for_function("() => document.querySelectorAll('.card:not(.gone)').length === 5")
     page.close()
-    for name, size, scheme in (("dark", SIZES[0], "dark"), ("phone", (360, 740), "light")):
-        page = studio.open(size, scheme)
-        page.click("#sample-picture")
-        wait_for_text(page, "#said", "stored on two disks")
-        wait_for_text(page, "#ended", "Done")
-        page.wait_for_timeout(1500)
-        save_screenshot(page, name, whole=name == "phone")
-        page.close()
 
 
 def main() -> int:
