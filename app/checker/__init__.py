@@ -1,6 +1,6 @@
 """This package checks a recorded history of operations against consistency guarantees.
 
-The checker sees only the history. It knows no protocol, and needs neither kazoo nor eventlet.
+The checker sees only the history. It knows no protocol, and does not use ZooKeeper.
 
 Histories and results:
     history                      operations, faults, and the recorder that collects them

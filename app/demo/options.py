@@ -190,8 +190,8 @@ def _add_basic_options(parser: Parser) -> None:
     parser.add_argument(
         "--tour",
         action="store_true",
-        help="run the tour, a long narrated run of the workers' implementation. Every other option also "
-        "starts it. Without options, the easy, medium and hard scripts run their own code",
+        help="run the tour, a long narrated run of the workers' implementation. Without options, the "
+        "easy, medium and hard scripts run their own code. Any option that reaches a script starts its tour",
     )
     parser.add_argument(
         "--step",

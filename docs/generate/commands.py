@@ -21,7 +21,7 @@ _HOMEWORK_SUBCOMMANDS = ("handout", "collect", "autograder")
 # These commands are for contributors, so the page leaves their options to --help.
 _WITHOUT_SECTION = ("test-cluster", "bench", "matrix", "chaos", "simulate", "mutants", "model-check")
 # These commands have the same options as another command, whose section serves both.
-_SAME_OPTIONS = {"demo": "tour", "up": "lab"}
+_SAME_OPTIONS = {"up": "lab"}
 _CODE = re.compile(r"""(`[^`]+`|OPTIONS=(?:"[^"]*"|[^\s)]+)|(?<![\w-])--[a-z][\w-]*)""")
 
 
@@ -90,8 +90,10 @@ def _section(name: str, *subcommand: str) -> str:
     rows = [_row(action) for action in documented]
     values = [_value(action) for action in documented if not action.option_strings]
     options = ["[options]"] if len(values) < len(documented) else []
+    if name in ("demo", "tour"):
+        values = ["[DEMO...]"]
     if name == "tour":
-        rows, values = _demo_rows(parser) + rows, ["[DEMO...]"]
+        rows = _demo_rows(parser) + rows
     arguments = " ".join([*subcommand, *([*options, *values] if name == "run" else [*values, *options])])
     if name in make_targets():
         usage = f'make {name} OPTIONS="{arguments}"' if arguments else f"make {name}"

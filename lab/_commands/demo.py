@@ -25,7 +25,8 @@ def _main(command: Callable[[argparse.Namespace, Interrupts], int], argv: Sequen
         program,
         f"Give the names of the demos first ({', '.join(DEMOS)}; default: all three), and then the options. "
         "The demos causal and commit run only if you name them. "
-        "Each demo gets the same options, and any such option makes a script run its tour. "
+        "--servers and --backend only choose the servers. Each demo gets all other options, "
+        "and any such option makes a script run its tour. "
         f"For a demo's own help, run `{program} hard --help`.",
     )
     add_options(parser)
