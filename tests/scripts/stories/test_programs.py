@@ -35,6 +35,18 @@ with connect() as zk:
             while not zk.exists(f"/jobs/{number}/backup_ack"):  # the test's time limit bounds this
                 time.sleep(0.1)
 """
+MANY_READS = """
+import eventlet
+import demo_hard_quorum as script
+
+script.REPLICA_TIMEOUT_S = 40  # the machine may be busy
+with script.connect() as zk:
+    client = script.QuorumClient(zk)
+    client.create_object("x")
+    for i in range(1, 6):
+        zk.create(f"/nodes/worker-{i}", makepath=True)
+    print(len(list(eventlet.GreenPool().imap(client.quorum_read, ["x"] * 100))))
+"""
 SLEEPING_DRIVER = """
 import time
 from demo_easy_eventual import Master, Worker, connect
@@ -166,6 +178,13 @@ def test_a_backup_acknowledges_more_jobs_than_kazoo_can_request_at_once(place, t
     process = python("-c", BACKLOG, cwd=tmp_path, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
 
     assert (process.returncode, process.stderr) == (0, "")
+
+
+@pytest.mark.slow
+def test_a_quorum_client_completes_more_reads_than_kazoo_can_request_at_once(place):
+    process = python("-c", MANY_READS, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+
+    assert process.stdout == "100\n", process.stderr
 
 
 @pytest.mark.parametrize("option", ["--help", "--tour"])
