@@ -18,7 +18,7 @@ from eventlet.lock import Lock
 from eventlet.patcher import is_monkey_patched
 from kazoo.retry import KazooRetry
 
-from lab._testing import green_threads
+from lab._testing import green_threads, process_threads
 
 _TYPING_S = 5  # the simulated time for which input() waits
 _PROCESS = "another process (subprocess, multiprocessing or os.fork): use real servers"
@@ -39,21 +39,28 @@ class BlockingCalls:
 
     Attributes:
         is_strict: Whether the program is running, so that calls which cannot be simulated are refused.
-        handlers: The kinds of handlers that the program's clients have asked for: "threading", "eventlet".
+        has_processes: Whether the test has started a process. The test's own waits then stop nothing.
     """
 
     def __init__(self, refuse: Callable[[str], NoReturn], is_simulated: bool) -> None:
         self.refuse = refuse
         self.is_strict = False
-        self.handlers: set[str] = set()
+        self.has_processes = False
+        self._handlers: set[str] = set()
         self._is_simulated = is_simulated
         self._blocking_sleep = time.sleep
         self._blocking_input = input
         green_threads.patch_threads(is_simulated)
         self._guard_locks()
-        time.sleep = self._sleep
+        time.sleep = self.sleep
         defaults = KazooRetry.__init__.__defaults__  # one of them is the original time.sleep
         KazooRetry.__init__.__defaults__ = tuple(time.sleep if callable(each) else each for each in defaults)
+
+    @property
+    def handlers(self) -> set[str]:
+        """The kinds of handlers that the caller's clients have asked for: "threading", "eventlet"."""
+        process = process_threads.current()
+        return self._handlers if process is None else process.handlers
 
     def begin(self) -> None:
         """Note that the program starts now."""
@@ -64,11 +71,18 @@ class BlockingCalls:
 
     def _stops_all_clients(self) -> bool:
         """Return whether a blocking call would stop the thread in which all clients run."""
+        if self.has_processes and process_threads.current() is None:
+            return False
         return self.handlers == {"eventlet"} and green_threads.current_thread() is None
 
-    def _sleep(self, seconds: Any) -> None:
+    def _block(self, seconds: float) -> None:
+        process = process_threads.current()
+        (self._blocking_sleep if process is None else process.block)(seconds)
+
+    def sleep(self, seconds: Any) -> None:
+        """Do what ``time.sleep`` would do in the program."""
         if self._stops_all_clients() and not is_monkey_patched("time"):
-            self._blocking_sleep(seconds)
+            self._block(seconds)
         else:
             eventlet.sleep(seconds)
 
@@ -98,7 +112,7 @@ class BlockingCalls:
         if timeout is None or timeout < 0:
             problem = "a wait on threading.Event, threading.Lock or queue.Queue stops all green threads"
             self.refuse(f"{problem}: use eventlet.Event, eventlet.Semaphore or eventlet.Queue")
-        self._blocking_sleep(timeout)
+        self._block(timeout)
 
     def _audit(self, event: str, _: object) -> None:
         if event in _NOT_SIMULATED and self.is_strict:

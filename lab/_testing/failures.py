@@ -17,6 +17,8 @@ from eventlet import getcurrent, greenpool, greenthread, hubs
 from eventlet.green import threading as green_threading
 from greenlet import GreenletExit
 
+from lab._testing import process_threads
+
 # The loggers that report an exception in a watch or a callback. A state listener's is caught in listeners.py.
 _LOGGERS = ("kazoo.handlers.eventlet", "kazoo.recipe.watchers", "kazoo.recipe.cache", "concurrent.futures")
 
@@ -47,8 +49,10 @@ class Failures:
         raise self.final[-1]
 
     def add(self, error: BaseException | None) -> None:
-        """Note that ``error`` has ended a thread, a watch or a listener."""
+        """Note that ``error`` has ended a process, a thread, a watch or a listener."""
         if error is not None and error not in self.unhandled:
+            if (process := process_threads.current()) is not None:
+                error.add_note(f"It was raised in the process {process.name}.")
             self.unhandled.append(error)
 
     def first(self, ignored: tuple[type[BaseException], ...] = ()) -> BaseException | None:

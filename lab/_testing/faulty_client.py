@@ -6,18 +6,20 @@ from typing import Any
 
 import eventlet
 import pytest
-from kazoo.exceptions import ConnectionClosedError, ConnectionDropped
+from kazoo.exceptions import ConnectionClosedError, ConnectionDropped, ConnectionLoss, SessionExpiredError
 from kazoo.protocol.serialization import Create, Create2, Delete, SetData, Transaction
 from kazoo.retry import KazooRetry
 
 from app.checker.history import Recorder
 from app.harness.faults import Fault, PlannedFault
+from lab._testing.processes import Process
 from lab.simulated.kazoo_client import Client
 
 _WRITES = (Create, Create2, Delete, SetData, Transaction)
 # How long a link stays down for an expiry, in session timeouts. A server expires a session only at a tick,
 # and may have granted a longer timeout than the client asked for.
 _EXPIRY_ATTEMPTS = (1.6, 4, 10)
+_LOOK_S = 0.1  # how often a wait for a process's client checks that the process still runs
 
 
 class FaultyClient:
@@ -28,14 +30,18 @@ class FaultyClient:
         link: The real or simulated link that carries its connections.
         name: The client's name in messages and in the replay.
         recorder: Records the faults.
+        process: The process that has created the client. None stands for the test.
 
     Attributes:
         doomed_paths: For each reply that is yet to be lost, how the path of its request begins.
         starts: How often the client has been started.
     """
 
-    def __init__(self, client: Any, link: Any, name: str, recorder: Recorder) -> None:
+    def __init__(
+        self, client: Any, link: Any, name: str, recorder: Recorder, process: Process | None
+    ) -> None:
         self.client = client
+        self.process = process
         self.name = name
         self.is_faulty = False
         self.is_starting = False
@@ -43,7 +49,7 @@ class FaultyClient:
         self.doomed_paths: list[str] = []
         self._link = link
         self._is_simulated = isinstance(client, Client)
-        self._recorder = recorder
+        self._record_fault = recorder.fault if process is None else process._record_link
         self._breaks_at_next_write = False
         self._deliver = client._connection._read_response
         client._connection._read_response = self._on_reply
@@ -51,6 +57,13 @@ class FaultyClient:
         client.start = self._start_undisturbed
         self._start_async = client.start_async
         client.start_async = self._count_start
+        if process is not None and self._is_simulated:
+            process._threads.connections.append(client._connection)
+
+    @property
+    def is_stopped(self) -> bool:
+        """Whether the client's process is paused or has ended."""
+        return self.process is not None and self.process._threads.is_stopped
 
     @property
     def is_started(self) -> bool:
@@ -83,10 +96,25 @@ class FaultyClient:
         """Wait for a round trip, because a client can look connected although its session has expired."""
         with suppress(ConnectionClosedError):  # the program has stopped this client
             retry = KazooRetry(max_tries=-1, backoff=1, sleep_func=eventlet.sleep)
-            retry(self.client.sync, "/")  # the test's time limit bounds this
+            if self.process is None:
+                retry(self.client.sync, "/")  # the test's time limit bounds this
+            else:
+                self._sync_while_running()
+
+    def _sync_while_running(self) -> None:
+        """Wait for a round trip, but not for a process that crashes or pauses meanwhile."""
+        while not self.is_stopped:
+            result = self.client.sync_async("/")
+            while not (result.ready() or self.is_stopped):
+                result.wait(_LOOK_S)
+            if not isinstance(result.exception, ConnectionLoss | SessionExpiredError):
+                return
+            eventlet.sleep(_LOOK_S)
 
     def expire(self) -> None:
         """Keep the client disconnected until the servers have ended its session."""
+        if self.is_stopped:
+            pytest.fail(f"{self.name} is not running, so its session expires by itself: wait with time.sleep")
         session = self.client._session_id
         if not session:
             pytest.fail(f"{self.name} has no session that could expire: start the client first")
@@ -96,7 +124,7 @@ class FaultyClient:
             eventlet.sleep(timeouts * self.session_timeout_s)
             self.heal()
             self.wait_until_connected()
-            if self.client._session_id != session:
+            if self.client._session_id != session or self.is_stopped:
                 return
         pytest.fail(f"the session of {self.name} did not expire: lower the servers' minSessionTimeout")
 
@@ -129,30 +157,51 @@ class FaultyClient:
             problem = "a simulated client never stops reconnecting"
             pytest.fail(f"{problem}: remove the limit from connection_retry, or use real servers")
         self.is_faulty = event != "heal"
-        self._recorder.fault(event, self.name)
+        self._record_fault(event, self.name)
 
     def _on_reply(self, header: Any, buffer: Any, offset: int) -> Any:
         """Deliver a reply, or break the connection as a network can at any moment."""
+        if (
+            self.process is not None
+            and self.process._armed
+            and not self._is_rolled_back(header, buffer, offset)
+        ):
+            self.process._after_write(self._written_paths(header))
+            if not self._is_simulated:  # this is the thread of the connection
+                self.process._hold_caller()
         if not (self.doomed_paths or self._breaks_at_next_write) or not self._take_doom(header):
             return self._deliver(header, buffer, offset)
-        self._recorder.fault("cut link", self.name)
-        self._recorder.fault("heal link", self.name)
+        self._record_fault("cut link", self.name)
+        self._record_fault("heal link", self.name)
         if self._is_simulated:
             return self.client._connection._connection._lost()
         raise ConnectionDropped("the test has lost a reply")
 
+    def _is_rolled_back(self, header: Any, buffer: Any, offset: int) -> bool:
+        """Return whether this is the reply to a failed transaction, whose errors are not in the header."""
+        request = self.client._pending[0][0]
+        if header.err or not isinstance(request, Transaction):
+            return False
+        return any(isinstance(result, Exception) for result in request.deserialize(buffer, offset))
+
     def _take_doom(self, header: Any) -> bool:
         """Return whether the reply with this header is to be lost, and forget that wish."""
-        request = self.client._pending[0][0]
-        if header.err or not isinstance(request, _WRITES):
+        if not (paths := self._written_paths(header)):
             return False
-        parts = [part for part in getattr(request, "operations", [request]) if isinstance(part, _WRITES)]
         for beginning in self.doomed_paths:
-            if any(self.client.unchroot(part.path).startswith(beginning) for part in parts):
+            if any(path.startswith(beginning) for path in paths):
                 self.doomed_paths.remove(beginning)
                 return True
         breaks, self._breaks_at_next_write = self._breaks_at_next_write, False
         return breaks
+
+    def _written_paths(self, header: Any) -> list[str]:
+        """Return the paths that the request with this reply has written, as the client names them."""
+        request = self.client._pending[0][0]
+        if header.err or not isinstance(request, _WRITES):
+            return []
+        parts = [part for part in getattr(request, "operations", [request]) if isinstance(part, _WRITES)]
+        return [self.client.unchroot(part.path) for part in parts]
 
 
 def _gives_up(retry: Any) -> bool:

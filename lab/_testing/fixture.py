@@ -1,8 +1,10 @@
 """This module defines the object that the fixture ``zookeeper`` gives to a test."""
+# ruff: noqa: SLF001 (a process keeps from the test what only the fixture needs)
 
 import random
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 import eventlet
@@ -12,7 +14,11 @@ from kazoo.client import KazooClient
 from app.checker.history import Recorder
 from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults, generate_faults, log_uniform
 from app.trace import hooks
+from lab._testing import process_threads
+from lab._testing.blocking_calls import BlockingCalls
+from lab._testing.failures import Failures
 from lab._testing.faulty_client import FaultyClient
+from lab._testing.processes import Process, Program, find_program, process_name
 from lab._testing.recorded_history import Errors, RecordedHistory
 
 _SESSION_TIMEOUT_S = 4.0  # the shortest that a server with default settings grants
@@ -22,21 +28,30 @@ _PAUSES_S = (0.01, 1.0)
 
 
 class ZooKeeperFixture:
-    """The clients and faults of one run of a test. Faults affect a client's network, and not its code.
+    """The clients, processes and faults of one run of a test.
 
     Args:
         hosts: The address for code that creates its own client. It includes the test's root znode.
         seed: The seed of this run, from which the module ``random`` is seeded too.
+        folder: The folder of the test's file.
+        blocking: The run's blocking calls.
+        failures: The run's failures.
 
     Attributes:
         clients: All kazoo clients that have been created in this run, oldest first.
     """
 
-    def __init__(self, hosts: str, seed: int) -> None:
+    def __init__(
+        self, hosts: str, seed: int, folder: Path, blocking: BlockingCalls, failures: Failures
+    ) -> None:
         self.hosts = hosts
         self.seed = seed
         self.clients: list[KazooClient] = []
         self._faulty: dict[int, FaultyClient] = {}  # by the id of the client
+        self._processes: dict[process_threads.ProcessThreads | None, Process] = {}
+        self._folder = folder
+        self._blocking = blocking
+        self._failures = failures
         self._next_name = ""
         self._recorder = Recorder()
         self._history: RecordedHistory | None = None
@@ -71,6 +86,24 @@ class ZooKeeperFixture:
                 thread.kill()
             raise
         return [thread.wait() for thread in threads]
+
+    def start(self, program: Program, *arguments: Any) -> Process:
+        """Start a program in the background, and return its process. It begins when the test next waits.
+
+        Args:
+            program: A function, or the path of a script. A relative path begins in the working directory,
+                or else in the folder of the test's file.
+            *arguments: The arguments of the function, or the script's command line.
+        """
+        found = find_program(program, arguments, self._folder)
+        if not self._processes:
+            for link in self._faulty.values():
+                self._keep_to_its_process(link)
+        name = process_name(found, arguments, [each._name for each in self._processes.values()])
+        process = Process(name, self._blocking, self._failures, self._recorder)
+        self._processes[process._threads] = process
+        process._start(found, arguments)
+        return process
 
     def cut(self, client: KazooClient) -> None:
         """Partition ``client`` from the servers. Its traffic is held back, and may arrive after healing."""
@@ -111,7 +144,9 @@ class ZooKeeperFixture:
         """
         victims = clients or self.clients
         active: dict[FaultyClient, Any] = {}
-        had_client = any(link.is_started for link in list(map(self._link_of, victims)))
+        had_client = any(
+            link.is_started and not link.is_stopped for link in list(map(self._link_of, victims))
+        )
         starts = sum(self._link_of(victim).starts for victim in victims)
         nemesis = eventlet.spawn(self._inject_faults, victims, active)
         try:
@@ -147,6 +182,9 @@ class ZooKeeperFixture:
         for link in self._faulty.values():
             for path in link.doomed_paths:
                 pytest.fail(f"lose_reply had no effect, because {link.name} wrote nothing below {path}")
+        for process in self._processes.values():
+            for fault, path in process._armed:
+                pytest.fail(f"{fault} had no effect, because {process._name} wrote nothing below {path}")
         if self._history is not None and self._history.verdict is None:
             pytest.fail('the history was never checked: end the test with history.check("linearizable")')
 
@@ -163,6 +201,7 @@ class ZooKeeperFixture:
         for planned in generate_faults(allowed, choose):
             eventlet.sleep(planned.after_s)
             links = [self._link_of(victim) for victim in victims if victim.connected]
+            links = [link for link in links if not link.is_stopped]
             healthy = [link for link in links if not (link in active or link.is_faulty or link.is_starting)]
             if len(healthy) > len(active):
                 link = choose.choice(healthy)
@@ -171,11 +210,42 @@ class ZooKeeperFixture:
 
     def _add_client(self, client: KazooClient, link: Any) -> None:
         self.clients.append(client)
-        name = self._next_name or f"client-{len(self.clients)}"
+        process = self._processes.get(process_threads.current())
+        name = self._next_name or self._default_name(process)
         self._next_name = ""
-        self._faulty[id(client)] = FaultyClient(client, link, name, self._recorder)
-        hooks.add_participant(name)
+        self._faulty[id(client)] = FaultyClient(client, link, name, self._recorder, process)
+        if process is None:
+            hooks.add_participant(name)
+        else:
+            process.clients.append(client)
+            process._join_replay(name)
         hooks.name_client(client, owner=name)
+        if self._processes:
+            self._keep_to_its_process(self._faulty[id(client)])
+
+    def _default_name(self, process: Process | None) -> str:
+        if process is None:
+            return f"client-{len(self.clients)}"
+        earlier = [link for link in map(self._link_of, process.clients) if link.name == process._name]
+        if all(link.starts and not link.is_started for link in earlier):
+            return process._name
+        return f"{process._name}, client {len(process.clients) + 1}"
+
+    def _keep_to_its_process(self, link: FaultyClient) -> None:
+        """Refuse a client that a crash would not affect, and a request that nothing could answer."""
+        send = link.client._call
+
+        def send_from_own_process(request: Any, result: Any) -> Any:
+            caller = self._processes.get(process_threads.current())
+            if caller is not link.process:
+                if caller is not None:
+                    problem = f"the process {caller._name} uses {link.name}, which it has not created"
+                    self._failures.refuse(f"{problem}: create a client in the function that you start")
+                if link.is_stopped:
+                    self._failures.refuse(f"{link.name} is not running: read with zookeeper.client()")
+            return send(request, result)
+
+        link.client._call = send_from_own_process
 
     def _link_of(self, client: KazooClient) -> FaultyClient:
         if id(client) not in self._faulty:

@@ -14,7 +14,7 @@ from lab._testing.root_znode import root_znode
 
 _REMEDY = (
     "this client was created when its module was imported, so it belongs to no test and meets no fault: "
-    "create it in a function that the test or a fixture calls"
+    "create it in a function that the test or a fixture calls, or run the module with zookeeper.start"
 )
 
 

@@ -15,6 +15,8 @@ from kazoo.client import CLOSED_STATES
 from kazoo.handlers.utils import AsyncResult
 from kazoo.protocol.states import KeeperState
 
+from lab._testing import process_threads
+
 _MISTAKE = (
     "a state listener waits for its own client, which cannot answer until the listener returns: "
     "move that work into a function, and start it with client.handler.spawn"
@@ -36,13 +38,14 @@ class Listeners:
         self._client = client
         self._refuse = refuse
         self._on_error = on_error
+        self._process = process_threads.current()
         self._thread: Any = None  # the green thread that is calling the listeners
         self._condition = type(client.handler.async_result()._condition)
         client._make_state_change = self._notify
         client._safe_close = partial(self._close, client._safe_close)
         client.handler.async_result = partial(_Result, self)
         if getattr(client, "is_simulated", False):
-            client._session_callback = partial(self._leave_the_hub, client._session_callback)
+            client._session_callback = partial(self._change_state, client._session_callback)
 
     def _notify(self, state: str) -> None:
         client = self._client
@@ -58,6 +61,10 @@ class Listeners:
                 self._on_error(error)
                 client.logger.exception("Error in connection state listener")
         self._thread = None
+
+    def _change_state(self, change_state: Callable[[str], None], state: str) -> None:
+        with process_threads.belonging_to(self._process):
+            self._leave_the_hub(change_state, state)
 
     def _leave_the_hub(self, change_state: Callable[[str], None], state: str) -> None:
         """Give the listeners a green thread. A simulated connection runs in the hub, which cannot wait."""

@@ -22,6 +22,7 @@ from kazoo.retry import KazooRetry
 from app.zookeeper.environment import current_environment
 from app.zookeeper.kazoo_workarounds import auth_options
 from app.zookeeper.tracing import TracedClient, TracedConnection
+from lab._testing import process_threads
 from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.green_threads import current_thread
 from lab._testing.listeners import Listeners
@@ -76,7 +77,8 @@ class Redirection:
             chroot = collect_hosts(options.pop("hosts", servers))[1] or ""
             environment: Any = current_environment()
             # A simulated link() is a chain of two links, which doubles the delay and the work of a message.
-            link = environment._line() if environment.is_simulated else environment.link(servers)
+            with process_threads.belonging_to(None):  # the network outlives a process
+                link = environment._line() if environment.is_simulated else environment.link(servers)
             _build(client, link, root + chroot.removeprefix(root), options, blocking)
             Listeners(client, blocking.refuse, on_error)
             self.destination.add_client(client, link)

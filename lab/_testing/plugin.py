@@ -19,7 +19,7 @@ from _pytest.skipping import evaluate_skip_marks
 
 from . import servers
 from .run_client import RunClient, RunResult
-from .run_request import SERVER_PLUGIN, RunRequest
+from .run_request import SERVER_PLUGIN, RunRequest, add_section
 
 if TYPE_CHECKING:
     from .fixture import ZooKeeperFixture
@@ -151,7 +151,7 @@ def _run(item: pytest.Item) -> list[pytest.TestReport]:
 
     if failed := next(filter(_has_failed, reports), None):
         replay = result.replay if hosts or result.has_died else _repeat(client.run(item, recorded))
-        _add_section(failed, f"seed {seed}", f"{_command(item, kind, seed)}\n{replay}".strip())
+        add_section(failed, f"seed {seed}", f"{_command(item, kind, seed)}\n{replay}".strip())
     last_call = _last_call(reports)
     for report in reports:
         report.duration = duration_s if report is last_call else 0.0
@@ -214,10 +214,3 @@ def _command(item: pytest.Item, kind: str, seed: int) -> str:
     words += [] if kind == "ZK_HOSTS" else ["--zookeeper", kind]
     purpose = "Repeat" if kind == "simulated" else "Try again (the timing of real servers varies)"
     return f"{purpose}: {shlex.join(words)} --zookeeper-seed {seed}"
-
-
-def _add_section(report: pytest.TestReport, title: str, text: str) -> None:
-    if hasattr(report.longrepr, "addsection"):
-        report.longrepr.addsection(title, text)  # type: ignore[union-attr]
-    else:
-        report.longrepr = f"{report.longrepr}\n{text}"

@@ -1,6 +1,7 @@
 """This module defines what the user's pytest process asks of the process that runs a test."""
 
 from dataclasses import dataclass
+from typing import Any
 
 # The name of the plugin that exists only in the process that runs the test.
 SERVER_PLUGIN = "zookeeper-run-server"
@@ -23,3 +24,11 @@ class RunRequest:
     hosts: str
     limit_s: float
     replay: str = ""
+
+
+def add_section(report: Any, title: str, text: str) -> None:
+    """Add a section to pytest's ``report`` of a failure."""
+    if hasattr(report.longrepr, "addsection"):
+        report.longrepr.addsection(title, text)
+    else:
+        report.longrepr = f"{report.longrepr}\n{text}"

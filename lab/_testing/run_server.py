@@ -29,7 +29,7 @@ import pytest
 
 from lab._testing import measured_lines
 from lab._testing.own_modules import hide_project, hide_tool_frames
-from lab._testing.run_request import SERVER_PLUGIN, RunRequest
+from lab._testing.run_request import SERVER_PLUGIN, RunRequest, add_section
 from lab.simulated.__main__ import begin
 
 if TYPE_CHECKING:
@@ -189,6 +189,8 @@ class _RunServer:
         self._restore_project()
         config = self._item.config
         failed = next((report for report in self._reports if report.failed), None)
+        for title, text in self.run.outputs if failed else ():
+            add_section(failed, title, text)
         serialize = config.hook.pytest_report_to_serializable
         reply["reports"] = [serialize(config=config, report=report) for report in self._reports]
         reply["replay"] = self.run.write_replay(_first_line(failed)) if failed else ""

@@ -20,6 +20,7 @@ from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
 from lab._testing.fixture import ZooKeeperFixture
 from lab._testing.own_modules import is_users
+from lab._testing.process_threads import owner_of
 from lab._testing.root_znode import root_znode
 from lab._testing.run_request import RunRequest
 from lab.simulated import clock
@@ -44,6 +45,7 @@ class SingleRun:
     Attributes:
         servers: The connection string of the servers.
         root: The root znode, once the setup has begun.
+        outputs: The title and the text of each process's output, when the run first failed.
     """
 
     def __init__(
@@ -69,6 +71,7 @@ class SingleRun:
             random.seed(request.seed)
         self.servers = request.hosts or os.environ["ZK_HOSTS"]
         self.root = ""
+        self.outputs: list[tuple[str, str]] = []
         self._tracer = start_recording() if request.replay else None
 
     def add_client(self, client: Any, link: Any) -> None:
@@ -90,7 +93,13 @@ class SingleRun:
         try:
             with self._time_limit():
                 self.root = self._resources.enter_context(root_znode(self.servers))
-                self._fixture = ZooKeeperFixture(self.servers + self.root, self._request.seed)
+                self._fixture = ZooKeeperFixture(
+                    self.servers + self.root,
+                    self._request.seed,
+                    item.path.parent,
+                    self._blocking,
+                    self._failures,
+                )
                 os.environ["ZK_HOSTS"] = self._fixture.hosts
                 yield
         except BaseException:  # otherwise the test may still receive the exception of a green thread
@@ -127,13 +136,17 @@ class SingleRun:
 
     def note_failure(self) -> None:
         """Learn that the run has failed. The replay ends here, and later failures are only consequences."""
+        if self._fixture and not self._has_failed:
+            self.outputs = [process._report() for process in self._fixture._processes.values()]
         self._has_failed = True
         stop_recording()
 
     def close(self) -> None:
-        """Disconnect the clients, whose threads may still be writing, and remove the root znode."""
+        """End the processes, disconnect the clients, which may still be writing, and remove the root."""
         stop_recording()
         self._blocking.is_strict = False
+        for process in self._fixture._processes.values() if self._fixture else ():
+            process._stop(0)
         for client in self._fixture._faulty.values() if self._fixture else ():
             client._link.cut()
         self._resources.close()
@@ -198,12 +211,16 @@ class SingleRun:
     def _give_up(self) -> None:
         failure = self._failures.first()
         assert failure is not None
+        self.note_failure()
         self._abandon(failure)
 
 
 def _waiting_line(thread: Any) -> str:
     """Return the innermost line of the program's own code at which a green thread waits, if it does."""
+    if (process := owner_of(thread)) is not None and process.has_ended:
+        return ""
+    where = f" in {'the paused ' * process.is_paused}{process.name}" if process else ""
     for frame, line in traceback.walk_stack(thread.gr_frame) if thread.gr_frame else ():
         if is_users(frame):
-            return f"{frame.f_code.co_name} is at {frame.f_code.co_filename}:{line}"
+            return f"{frame.f_code.co_name}{where} is at {frame.f_code.co_filename}:{line}"
     return ""

@@ -363,13 +363,18 @@ class _Connections(TracedConnection):
         self._left: list[Any] = []  # servers that this round has yet to try
         self._rounds = 0
         self.postponed: list[Callable[[], None]] | None = None
+        self._holds = 0
 
     def hold(self) -> None:
         """Stop sending, receiving and connecting, as kazoo's loop does while a state listener runs."""
-        self.postponed = []
+        self._holds += 1
+        self.postponed = self.postponed or []
 
     def resume(self) -> None:
-        """End :meth:`hold`, and do in order what was postponed."""
+        """End one :meth:`hold`. After the last one, do in order what was postponed."""
+        self._holds -= 1
+        if self._holds:
+            return
         calls, self.postponed = self.postponed or [], None
         for call in calls:
             call()

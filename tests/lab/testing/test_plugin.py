@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.commands import ROOT
-from tests.lab.testing import student_project, test_faults
+from tests.lab.testing import student_project, test_faults, test_processes
 from tests.lab.testing.student_folder import PLUGIN, new_folder, run_pytest
 
 
@@ -18,6 +18,7 @@ def folder(tmp_path_factory):
     top = new_folder(tmp_path_factory.mktemp("student"))
     shutil.copy(student_project.__file__, top / "test_project.py")
     shutil.copy(test_faults.__file__, top)
+    shutil.copy(test_processes.__file__, top)
     (top / "app.py").write_text('OWNER = "student"')
     return top
 
@@ -149,9 +150,10 @@ def test_only_a_test_that_uses_a_client_started_at_import_fails(folder):
     assert "create it in a function" in failures["test_user"]
 
 
-def test_the_faults_have_the_same_effects_on_simulated_servers(folder):
-    """pytest collects test_faults.py too, and runs it on real servers if there are any."""
-    assert set(run_pytest(folder, "test_faults.py", "--zookeeper", "simulated").values()) == {None}
+@pytest.mark.parametrize("file", ["test_faults.py", "test_processes.py"])
+def test_the_faults_have_the_same_effects_on_simulated_servers(folder, file):
+    """pytest collects these files too, and runs them on real servers if there are any."""
+    assert set(run_pytest(folder, file, "--zookeeper", "simulated").values()) == {None}
 
 
 @pytest.mark.slow

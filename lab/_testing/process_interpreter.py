@@ -1,0 +1,249 @@
+"""This module gives each process the parts of a Python interpreter that a program takes for its own.
+
+These are the arguments, the standard streams, the modules beside the script, the threads, the settings of
+``logging``, and the functions that concern the whole process, such as ``os._exit``.
+"""
+# ruff: noqa: SLF001 (the standard library keeps the state of a process in private names)
+
+import atexit
+import io
+import logging
+import os
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import thread as executors
+from functools import cache, partial
+from importlib.machinery import PathFinder
+from pathlib import Path
+from types import ModuleType, SimpleNamespace
+from typing import Any, NoReturn
+from weakref import WeakKeyDictionary
+
+import eventlet
+from eventlet import patcher
+
+from app._project.folders import TOP
+from lab._testing.blocking_calls import BlockingCalls
+from lab._testing.process_threads import ProcessThreads, current
+
+KILLED = -9
+_FIRST_PID = 5_000_001  # above the largest id of a real process
+_REAL_PID = os.getpid
+_interpreters: dict[ProcessThreads | None, "Interpreter"] = {}
+
+
+class _Screen(io.RawIOBase):
+    def __init__(self, printed: bytearray) -> None:
+        self._printed = printed
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, data: Any) -> int:
+        self._printed += data
+        return len(data)
+
+
+class _Keyboard(io.TextIOBase):
+    """The input of a terminal at which nobody types."""
+
+    def read(self, _: int | None = -1) -> Any:
+        return eventlet.Event().wait()
+
+    readline = read
+
+
+class Interpreter:
+    """The state of one process.
+
+    Its methods whose names end in ``_call`` replace the library's functions.
+
+    Args:
+        threads: The process, which has not begun to run.
+        blocking: The run's blocking calls.
+        end: Ends the process with an exit status. It does not return to a thread of the process.
+
+    Attributes:
+        printed: The standard output and the standard error, in UTF-8.
+        exit_functions: What the program has registered with ``atexit``, with the arguments.
+        globals: The variables of the script.
+    """
+
+    def __init__(self, threads: ProcessThreads, blocking: BlockingCalls, end: Callable[[int], None]) -> None:
+        _install()
+        self.printed = bytearray()
+        self.exit_functions: list[partial[Any]] = []
+        self.globals: dict[str, Any] = {}
+        self._values = threads.values
+        self._blocking = blocking
+        self._end = end
+        self._pid = _FIRST_PID + len(_interpreters)
+        self._signal_handlers: dict[int, Any] = {signal.SIGINT: signal.default_int_handler}
+        self._own_packages: set[str] = set()
+        _interpreters[threads] = self
+
+        self._own(sys, argv=list(sys.argv), path=list(sys.path), excepthook=sys.__excepthook__)
+        self._own(sys, stdin=_Keyboard(), stdout=self._new_stream(), stderr=self._new_stream())
+        self._own(time, sleep=time.sleep)
+        self._own(patcher, already_patched=dict(patcher.already_patched))
+        self._own(logging.root, handlers=[], level=logging.WARNING)
+        self._own(logging.root.manager, _disable=logging.NOTSET)
+        self._own(threading, _active={}, _main_thread=None)
+        self._own(executors, _threads_queues=WeakKeyDictionary(), _shutdown=False)
+        self._own(executors, _global_shutdown_lock=threading.Lock())
+
+    def load(self, script: Path, argv: list[str]) -> None:
+        """Prepare what ``python SCRIPT`` would, before the process begins to run."""
+        folder = script.resolve().parent
+        main = ModuleType("__main__")
+        main.__file__ = str(script)
+        self.globals = vars(main)
+        self._own(sys, argv=argv, path=[str(folder), *sys.path])
+        # The script does not inherit the test's monkey patches.
+        self._own(time, sleep=self._blocking.sleep)
+        patched = {name: True for name in patcher.already_patched if name not in ("time", "thread")}
+        self._own(patcher, already_patched=patched)
+        self._own_packages = _packages_in(folder)
+        for name in sys.modules:
+            if name.partition(".")[0] in self._own_packages:
+                self._values.add(sys.modules, name)
+        self._values.add(sys.modules, "__main__", main)
+
+    def become_main_thread(self) -> None:
+        """Let ``threading`` take the caller for the main thread."""
+        main: Any = threading.Thread(name="MainThread", daemon=False)
+        main._ident = threading.get_ident()
+        main._started.set()
+        main.is_alive = lambda: True
+        vars(threading)["_active"][main.ident] = vars(threading)["_main_thread"] = main
+
+    def _own(self, holder: object, **values: Any) -> None:
+        for name, value in values.items():
+            self._values.add(vars(holder), name, value)
+
+    def _new_stream(self) -> io.TextIOWrapper:
+        screen: Any = _Screen(self.printed)
+        return io.TextIOWrapper(screen, "utf-8", "backslashreplace", newline="\n", write_through=True)
+
+    def _register_call(self, function: Any, /, *arguments: Any, **keywords: Any) -> Any:
+        self.exit_functions.append(partial(function, *arguments, **keywords))
+        return function
+
+    def _unregister_call(self, function: Any) -> None:
+        self.exit_functions[:] = [each for each in self.exit_functions if each.func != function]
+
+    def _exit_call(self, status: int) -> None:
+        self._end(status & 0xFF)
+
+    def _getpid_call(self) -> int:
+        return self._pid
+
+    def _signal_call(self, number: int, handler: Any) -> Any:
+        before = self._getsignal_call(number)
+        self._signal_handlers[number] = handler
+        return before
+
+    def _getsignal_call(self, number: int) -> Any:
+        return self._signal_handlers.get(number, signal.SIG_DFL)
+
+    def _pause_call(self) -> None:
+        eventlet.Event().wait()
+
+    def _raise_signal_call(self, number: int) -> None:
+        if number not in (-KILLED, signal.SIGTERM) or self._getsignal_call(number) != signal.SIG_DFL:
+            self._refuse_signal_call()
+        self._end(-number)
+
+    def _refuse_signal_call(self, *_: object) -> NoReturn:
+        problem = "a process of zookeeper.start cannot receive a signal"
+        self._blocking.refuse(f"{problem}: use threading.Event, threading.Timer or os._exit")
+
+
+def _packages_in(folder: Path) -> set[str]:
+    """Return the names that a script imports from its own ``folder``."""
+    names = set()
+    for entry in folder.iterdir():
+        if entry.suffix == ".py" or os.path.isfile(entry / "__init__.py"):  # noqa: PTH113 (it never raises)
+            names.add(entry.stem)
+        elif entry.name.isidentifier() and entry.is_dir():  # any other package of this name comes first
+            found = PathFinder.find_spec(entry.name)
+            if found is None or found.origin is None:
+                names.add(entry.name)
+    return names - sys.stdlib_module_names - ({"app", "lab"} if folder == TOP else set())
+
+
+def _note_import(name: str, *_: object) -> None:
+    interpreter = _interpreters.get(current())
+    if interpreter and name.partition(".")[0] in interpreter._own_packages:
+        interpreter._values.detach(sys.modules, name)
+
+
+@cache
+def _install() -> None:
+    pid = _REAL_PID()
+
+    def replace(module: ModuleType, name: str, method: Callable[..., Any]) -> None:
+        def call(*arguments: Any, **keywords: Any) -> Any:
+            if (interpreter := _interpreters.get(current())) is None or _REAL_PID() != pid:  # after a fork
+                return shared(*arguments, **keywords)
+            return method(interpreter, *arguments, **keywords)
+
+        if hasattr(module, name):  # Windows lacks some
+            shared = getattr(module, name)
+            setattr(module, name, call)
+
+    def kill(interpreter: Interpreter, target: int, number: int) -> None:
+        if target == interpreter._pid:
+            interpreter._raise_signal_call(number)
+        elif target >= _FIRST_PID:
+            interpreter._refuse_signal_call()
+        else:
+            real_kill(target, number)
+
+    def monkey_patch(_: Interpreter, **modules: bool) -> None:
+        threads = vars(threading)["_active"]
+        real_patch(**modules)
+        vars(threading)["_active"] = threads  # eventlet has put a shared dictionary there
+
+    real_kill = os.kill
+    real_patch = patcher.monkey_patch
+    replace(eventlet, "monkey_patch", monkey_patch)
+    replace(patcher, "monkey_patch", monkey_patch)
+    replace(os, "kill", kill)
+    replace(os, "_exit", Interpreter._exit_call)
+    replace(os, "getpid", Interpreter._getpid_call)
+    replace(atexit, "register", Interpreter._register_call)
+    replace(atexit, "unregister", Interpreter._unregister_call)
+    replace(signal, "signal", Interpreter._signal_call)
+    replace(signal, "getsignal", Interpreter._getsignal_call)
+    replace(signal, "pause", Interpreter._pause_call)
+    replace(signal, "raise_signal", Interpreter._raise_signal_call)
+    replace(signal, "alarm", Interpreter._refuse_signal_call)
+    replace(signal, "setitimer", Interpreter._refuse_signal_call)
+    sys.meta_path.insert(0, SimpleNamespace(find_spec=_note_import))
+    _separate_loggers()
+
+
+def _separate_loggers() -> None:
+    """Keep the level and the handlers that a process gives to a logger from all other processes."""
+    add_handler, set_level = logging.Logger.addHandler, logging.Logger.setLevel
+
+    def add_own_handler(logger: logging.Logger, hdlr: logging.Handler) -> None:
+        if (owner := current()) and owner.values.detach(vars(logger), "handlers"):
+            logger.handlers = list(logger.handlers)
+        add_handler(logger, hdlr)
+
+    def set_own_level(logger: logging.Logger, level: int | str) -> None:
+        if owner := current():
+            owner.values.detach(vars(logger), "level")
+        set_level(logger, level)
+
+    def is_enabled(logger: logging.Logger, level: int) -> bool:  # the original has a cache
+        return not logger.disabled and logger.manager.disable < level >= logger.getEffectiveLevel()
+
+    methods = {"addHandler": add_own_handler, "setLevel": set_own_level, "isEnabledFor": is_enabled}
+    for name, method in methods.items():
+        setattr(logging.Logger, name, method)

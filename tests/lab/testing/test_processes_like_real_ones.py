@@ -1,0 +1,114 @@
+"""These tests compare ``zookeeper.start`` with the operating system's processes, SIGKILL and SIGSTOP."""
+
+import json
+import os
+import shutil
+import uuid
+from pathlib import Path
+
+import pytest
+
+from lab._testing.servers import real_hosts, server_kind
+from tests.commands import ROOT
+from tests.lab.testing import process_scenarios
+from tests.lab.testing.process_scenarios import SCENARIOS
+from tests.lab.testing.real_processes import RealSystem
+from tests.lab.testing.script_table import HELPER, IMPORTS, SCRIPTS
+from tests.lab.testing.student_folder import new_folder, run_pytest
+from tests.prerequisites import require_zookeeper
+
+pytestmark = pytest.mark.skipif(os.name != "posix", reason="Windows has no SIGSTOP")
+
+SCENARIO_TESTS = """
+import pytest
+import process_scenarios as scenarios
+
+@pytest.mark.zookeeper(seeds=3)
+@pytest.mark.parametrize("name", scenarios.SCENARIOS)
+def test(zookeeper, name):
+    assert getattr(scenarios, name)(zookeeper) == scenarios.SCENARIOS[name]
+"""
+SCRIPT_TESTS = """
+import json, pathlib, pytest
+
+REAL = json.loads(pathlib.Path("real.json").read_text())
+
+@pytest.mark.zookeeper(seeds=1)
+@pytest.mark.parametrize("name", REAL)
+def test(zookeeper, name):
+    copies = [zookeeper.start(f"scripts/try_{name}.py", word) for word in ("one", "two")]
+    assert [[copy.wait(), copy.output] for copy in copies] == REAL[name]
+"""
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    top = new_folder(tmp_path_factory.mktemp("processes"))
+    programs = Path(__file__).with_name("programs").glob("*.py")
+    for file in (*programs, *ROOT.glob("demo_*.py"), ROOT / "docs/examples/roles.py"):
+        shutil.copy(file, top)
+    shutil.copy(process_scenarios.__file__, top)
+    (top / "test_scenarios.py").write_text(SCENARIO_TESTS)
+    return top
+
+
+@pytest.fixture(scope="module")
+def script_tests(folder):
+    """Run the scripts with Python, and return a test file that expects the same from the fixture."""
+    (folder / "scripts").mkdir()
+    (folder / "scripts/helper.py").write_text(HELPER)
+    real = {}
+    with RealSystem(folder) as system:
+        for name, text in SCRIPTS.items():
+            (folder / f"scripts/try_{name}.py").write_text(IMPORTS + text, encoding="utf-8")
+            copies = [system.start(f"scripts/try_{name}.py", word) for word in ("one", "two")]
+            real[name] = [[copy.wait(), copy.output] for copy in copies]
+    assert "Traceback" not in str(real)
+    (folder / "real.json").write_text(json.dumps(real))
+    (folder / "test_scripts.py").write_text(SCRIPT_TESTS)
+    return "test_scripts.py"
+
+
+@pytest.fixture(scope="module")
+def hosts(pytestconfig):
+    if server_kind(pytestconfig) != "ZK_HOSTS":
+        require_zookeeper()
+    return real_hosts(pytestconfig)
+
+
+@pytest.fixture(scope="module", params=["simulated", pytest.param("real", marks=pytest.mark.slow)])
+def failures_of(request, folder):
+    """Return a function that runs a test file once, on one kind of servers."""
+    options = ["--zookeeper", "simulated"] if request.param == "simulated" else []
+    variables = {} if options else {"ZK_HOSTS": request.getfixturevalue("hosts")}
+    results = {}
+
+    def run(file):
+        if file not in results:
+            results[file] = run_pytest(folder, file, *options, **variables)
+        return results[file]
+
+    return run
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_scenario_ends_as_expected_with_real_processes(folder, hosts, name):
+    server = hosts.split(",")[0]  # on one server, every client sees the root at once
+    root = f"/processes-{uuid.uuid4().hex}"
+    with RealSystem(folder, server) as owner:
+        client = owner.client(timeout=30)
+        client.create(root)
+        owner.callback(client.retry, client.delete, root, recursive=True)
+        with RealSystem(folder, server + root) as system:
+            assert getattr(process_scenarios, name)(system) == SCENARIOS[name]
+
+
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_scenario_ends_in_the_same_way_under_the_fixture(failures_of, name):
+    assert failures_of("test_scenarios.py")[f"test[{name}]"] is None
+
+
+@pytest.mark.parametrize("name", SCRIPTS)
+def test_a_script_has_the_output_and_the_status_that_python_gives_it(failures_of, script_tests, name):
+    assert failures_of(script_tests)[f"test[{name}]"] is None
