@@ -21,5 +21,5 @@ def test_make_lab_starts_five_workers_with_restart():
 
 
 def test_the_code_in_the_readme_is_that_of_the_script():
-    (shown,) = (block.text for block in blocks("README.md") if block.kind == "python")
+    shown, _ = (block.text for block in blocks("README.md") if block.kind == "python")
     assert textwrap.indent(shown, " " * 8) in (ROOT / "demo_hard_quorum.py").read_text(encoding="utf-8")

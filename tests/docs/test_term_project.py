@@ -1,18 +1,88 @@
-"""These tests run the examples of docs/guides/term-project.md in a student's own folder."""
+"""These tests run the examples of docs/guides/term-project.md and of the README in a student's own folder."""
 
+import os
+import shutil
+import subprocess
+import sys
+from contextlib import ExitStack
+
+import pytest
+
+from tests.commands import ROOT, python
 from tests.docs.pages import blocks
 from tests.lab.testing.student_folder import new_folder, run_pytest
 
-EXAMPLES = [block.text for block in blocks("docs/guides/term-project.md") if block.kind == "python"]
+
+def python_blocks(page):
+    return [block.text for block in blocks(page) if block.kind == "python"]
 
 
-def test_the_examples_end_as_the_page_says(tmp_path):
-    counter, register = EXAMPLES
-    without_sync = register.replace('client.sync("/x")', "").replace("test_register", "test_without_sync")
-    (new_folder(tmp_path) / "test_manual.py").write_text("\n".join([counter, register, without_sync]))
+CRASH, COUNTER, REGISTER, PAUSE, FENCING = python_blocks("docs/guides/term-project.md")
+_, IN_THE_README = python_blocks("README.md")
+PAUSE_TEST = "test_a_paused_lock_holder_loses_no_deposit"
 
-    failures = run_pytest(tmp_path, "test_manual.py", "--zookeeper", "simulated")
 
-    assert "AssertionError" in failures["test_counter"]
-    assert failures["test_register"] is None
-    assert "violated" in failures["test_without_sync"]
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    top = new_folder(tmp_path_factory.mktemp("student"))
+    for file in (*ROOT.glob("demo_*.py"), ROOT / "docs" / "examples" / "roles.py"):
+        shutil.copy(file, top)
+    return top
+
+
+@pytest.fixture(scope="module")
+def failures(folder):
+    without_sync = REGISTER.replace('client.sync("/x")', "").replace("test_register", "test_without_sync")
+    (folder / "test_page.py").write_text("\n".join([CRASH, COUNTER, REGISTER, without_sync, PAUSE]))
+    fenced = PAUSE.replace(PAUSE_TEST, "test_fenced")
+    wait_for = CRASH.partition("def test_")[0]
+    (folder / "test_fenced.py").write_text("\n".join([wait_for, fenced, FENCING]))
+    (folder / "test_readme.py").write_text(IN_THE_README)
+    return run_pytest(folder, "test_page.py", "test_fenced.py", "test_readme.py", "--zookeeper", "simulated")
+
+
+def test_exactly_the_faulty_examples_fail(failures):
+    failed = {name for name, failure in failures.items() if failure}
+    assert (failed, len(failures)) == ({"test_counter", "test_without_sync", PAUSE_TEST}, 7)
+
+
+@pytest.mark.parametrize(
+    ("test", "cause"),
+    [("test_counter", "AssertionError"), ("test_without_sync", "violated"), (PAUSE_TEST, "assert 10 == ")],
+)
+def test_a_faulty_example_fails_as_the_page_says(failures, test, cause):
+    assert cause in failures[test]
+
+
+@pytest.mark.parametrize("words", [[], ["leader"], ["replica"], ["replica", "6"], ["backup", "1"]])
+def test_an_unknown_role_gets_one_line(folder, words):
+    process = python("roles.py", *words, cwd=folder)
+
+    assert (process.returncode, process.stdout, process.stderr.count("\n")) == (1, "", 1)
+
+
+@pytest.mark.slow
+def test_the_answers_follow_a_backup_in_another_terminal(folder, place, tmp_path):
+    variables = os.environ | {"ZK_HOSTS": place.hosts + place.chroot, "TMPDIR": str(tmp_path)}
+
+    def start(role):
+        command = sys.executable, "roles.py", role
+        process = stack.enter_context(
+            subprocess.Popen(command, cwd=folder, env=variables, stdout=subprocess.PIPE, text=True)
+        )
+        stack.callback(process.kill)
+        return process
+
+    def prints(process, text):
+        return any(text in line for line in process.stdout)
+
+    with ExitStack() as stack:
+        backup = start("backup")
+        primary = start("primary")
+        assert prints(primary, ": success")
+
+        backup.kill()
+        assert prints(primary, ": aborted")
+
+        assert prints(start("backup"), "deletes its copy")
+        assert prints(primary, ": success")

@@ -1,4 +1,4 @@
-"""Tests of demo_easy_eventual.py. docs/guides/term-project.md explains the fixture ``zookeeper``.
+"""Tests of demo_easy_eventual.py. docs/reference/fixture.md explains the fixture ``zookeeper``.
 
 The tests look only at the znode and at each worker's copy. The message of an assertion begins with the
 guarantee that is broken if the assertion fails.

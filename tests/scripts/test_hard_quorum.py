@@ -1,4 +1,4 @@
-"""Tests of demo_hard_quorum.py. docs/guides/term-project.md explains the fixture ``zookeeper``.
+"""Tests of demo_hard_quorum.py. docs/reference/fixture.md explains the fixture ``zookeeper``.
 
 The tests look only at the results of operations and at the replicas' znodes. The message of an assertion
 begins with the guarantee that is broken if the assertion fails.

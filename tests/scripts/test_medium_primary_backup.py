@@ -1,4 +1,4 @@
-"""Tests of demo_medium_primary_backup.py. docs/guides/term-project.md explains the fixture ``zookeeper``.
+"""Tests of demo_medium_primary_backup.py. docs/reference/fixture.md explains the fixture ``zookeeper``.
 
 The tests look only at the answers, the znodes and the disks. The message of an assertion begins with the
 guarantee that is broken if the assertion fails.
