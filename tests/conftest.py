@@ -36,7 +36,13 @@ from tests.summary import pytest_terminal_summary
 
 __all__ = ["ROOT", "axe", "browser", "expected", "pytest_terminal_summary"]
 
-pytest_plugins = ["tests.parts", "tests.prerequisites", "tests.protocol_fixtures", "lab._testing.plugin"]
+pytest_plugins = [
+    "tests.parts",
+    "tests.prerequisites",
+    "tests.protocol_fixtures",
+    "tests.systems",
+    "lab._testing.plugin",
+]
 
 # For each property `make test` draws a few fixed examples, and `make test-all` draws many. After changing a
 # rule, use --hypothesis-profile thousands. There is no deadline, because an example's duration mostly
@@ -264,7 +270,7 @@ def descriptors() -> int:
 
 
 def listening(pid: int | str = "self") -> set[str]:
-    """Return the TCP addresses on which a process listens, in the format of /proc."""
+    """Return the TCP addresses on which a process listens. The test needs the marker ``linux``."""
     sockets = set()
     for handle in Path(f"/proc/{pid}/fd").iterdir():
         with suppress(OSError):  # closed meanwhile

@@ -15,8 +15,10 @@ from types import SimpleNamespace
 import pytest
 from _pytest.runner import runtestprotocol
 
+from app.os_support import IS_POSIX
 from app.zookeeper.environment import current_environment
 from lab.simulated import clock, environment
+from tests.systems import NEEDS_WSL
 
 SEED = 1
 LIMIT_S = 200  # shorter than pytest's timeout, which would interrupt the waiting parent
@@ -24,6 +26,9 @@ LIMIT_S = 200  # shorter than pytest's timeout, which would interrupt the waitin
 
 def run(item):
     """Run the test in a fork of this process, and return its pytest reports."""
+    if not IS_POSIX:
+        skip = (str(item.path), item.location[1], f"on Windows, this test needs {NEEDS_WSL}")
+        return [pytest.TestReport(item.nodeid, item.location, {}, "skipped", skip, "setup")]
     reading, writing = os.pipe()
     # eventlet warns that its hub doesn't survive a fork. The child doesn't need that hub.
     with warnings.catch_warnings(action="ignore"):

@@ -11,7 +11,7 @@ from tests.prerequisites import is_about_the_machine
 BUSY = "import time\nwhile time.process_time() < 0.3: pass\nprint(flush=True); input()"
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only /proc tells of a running child's processor time")
+@pytest.mark.linux("/proc")
 def test_processor_time_includes_a_child_that_still_runs():
     before = group_times.processor_seconds()
     with subprocess.Popen(

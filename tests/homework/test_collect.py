@@ -2,7 +2,6 @@
 
 import csv
 import re
-import sys
 import zipfile
 from contextlib import closing, nullcontext
 from pathlib import Path
@@ -238,7 +237,7 @@ def test_a_timeline_is_saved_elsewhere_if_its_folder_is_unwritable(tmp_path, mon
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the memory limit")
+@pytest.mark.linux("enforcing the memory limit")
 def test_local_processes_grade_within_the_memory_limit():
     files = {"wrong/quorum.py": WRONG, "fills/quorum.py": f"block = bytes(1 << 31)\n{WRONG}"}
     assert run(files, "--no-container") == 0

@@ -58,6 +58,7 @@ def test_json_announcement_is_complete_and_correct(cluster):
         assert Path(worker["backup_dir"]).is_dir()
 
 
+@pytest.mark.linux("/proc")
 def test_worker_gets_its_settings_but_not_the_control_socket(cluster):
     cluster.wait_whole()
     worker = cluster.announced["workers"][1]

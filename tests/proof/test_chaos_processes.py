@@ -15,7 +15,7 @@ from lab.workers import LocalWorker
 from proof.chaos.environment import MAX_DESCRIPTORS, descriptor_leaks, leaked_processes
 from tests.conftest import until
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only /proc tells of others' descriptors")
+pytestmark = pytest.mark.linux("/proc")
 
 # This script opens descriptors, starts children that exit with it, and then creates a file to signal that.
 _OPENS = """

@@ -195,6 +195,7 @@ def test_rejected_config_and_silence_are_reported_to_the_demo(running):
 
 @pytest.mark.slow
 @pytest.mark.servers("real")
+@pytest.mark.linux("/proc")
 def test_a_guest_ends_when_the_runs_root_is_gone(inn):
     ports = new_ports()
     with inn.run() as running:
@@ -300,6 +301,7 @@ def test_restarted_worker_deletes_the_disks_of_finished_runs(inn):
         other.stop()
 
 
+@pytest.mark.linux("/proc")
 def test_stopping_a_worker_stops_its_guests(inn, running):
     ports = new_ports()
     pod = running.pod(CONFIG)

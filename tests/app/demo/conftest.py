@@ -173,7 +173,5 @@ def five_workers():
 
 @pytest.fixture
 def pods(five_workers):
-    if not Path("/proc/self/fd").exists():
-        pytest.skip("no /proc here to look for sockets")
     five_workers.heal()
     return five_workers

@@ -62,6 +62,7 @@ def test_a_second_ctrl_c_also_leaves_nothing(single_server):
     assert roots(single_server.hosts) == set()
 
 
+@pytest.mark.linux("/proc")
 def test_ctrl_c_before_zookeeper_has_answered_ends_at_once():
     with Playing("easy", zookeeper={"ZK_HOSTS": "127.0.0.1:1"}) as playing:
         until(lambda: catches_ctrl_c(playing.process.pid), lambda: "no handler of its own")
@@ -109,8 +110,6 @@ def processes(playing):
 def catches_ctrl_c(pid):
     """Return whether the process has installed its signal handlers, judging by SIGTERM in /proc."""
     status = Path(f"/proc/{pid}/status")
-    if not status.exists():
-        pytest.skip("no /proc here to tell")
     for line in status.read_text().splitlines():
         if line.startswith("SigCgt:"):
             return bool(int(line.split()[1], 16) & 1 << (signal.SIGTERM - 1))

@@ -27,7 +27,7 @@ from tests.app.demo.test_options import only_object
 from tests.app.worker.forked_workers import WORKER
 from tests.conftest import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc"), pytest.mark.timeout(240)]
 
 CAST = {"easy": 5, "medium": 2, "hard": 5}
 USAGE, IN_DOUBT, INTERRUPTED = 2, 4, 130

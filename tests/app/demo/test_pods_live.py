@@ -11,7 +11,7 @@ from tests.app.demo.test_interruption import catches_ctrl_c
 from tests.app.demo.test_options import KEYS, only_object
 from tests.conftest import until, visit
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc")]
 
 USAGE, IN_DOUBT = 2, 4
 

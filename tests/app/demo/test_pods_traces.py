@@ -6,7 +6,7 @@ from app.trace.reader import read_trace
 from tests.app.demo.playing import play
 from tests.app.demo.test_traces import SMALL, assert_both_disks_save_for_the_users_write, find
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc")]
 
 
 def test_pods_deliver_their_events_to_a_trace_on_standard_output(pods):

@@ -11,7 +11,7 @@ from tests.app.demo.playing import Playing, assert_one_line, play, roots
 from tests.app.demo.test_options import chapters_of, only_object
 from tests.conftest import until
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc")]
 
 USAGE = 2
 WATCH = ("hard", "--watch")

@@ -5,7 +5,6 @@ import hashlib
 import io
 import os
 import random
-import sys
 import threading
 import zlib
 from contextlib import closing
@@ -20,7 +19,7 @@ from app.jobs.checksummed_files import EMPTY, ByteSlice, Damaged
 from app.mapreduce import _page_cache, volume
 from app.mapreduce.uploads import Spool
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="other systems copy a file in one step")
+pytestmark = pytest.mark.linux("copying a file in steps")
 
 
 @pytest.fixture(scope="module")

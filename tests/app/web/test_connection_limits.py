@@ -113,6 +113,7 @@ def test_a_connection_without_a_complete_request_is_evicted(open_door, started):
     assert heard(waiting[0]) == b"", "the oldest has gone"
 
 
+@pytest.mark.linux("client addresses other than 127.0.0.1")
 def test_connections_per_address_are_limited(open_door):
     door = open_door(connections=20)
     door.hold(15)
@@ -124,6 +125,7 @@ def test_connections_per_address_are_limited(open_door):
     assert heard(door.say(GET, "127.0.0.2")).startswith(b"HTTP/1.1 200 "), "another one comes in"
 
 
+@pytest.mark.linux("client addresses other than 127.0.0.1")
 def test_a_full_server_answers_503_until_it_has_room(open_door):
     door = open_door(connections=20)
     door.hold(15)
@@ -138,6 +140,7 @@ def test_a_full_server_answers_503_until_it_has_room(open_door):
 @pytest.mark.parametrize(
     "request_", [b"POST / HTTP/1.1\r\nContent-Length: 9000\r\n\r\nabc", b"GET /large HTTP/1.1\r\n\r\n"]
 )
+@pytest.mark.linux("client addresses other than 127.0.0.1")
 def test_a_stalled_client_is_evicted(open_door, monkeypatch, request_):
     """Its body doesn't arrive, or it doesn't read the response. A client that isn't stalled stays."""
     monkeypatch.setattr("app.web.connection_limits._STEP_S", 0.3)

@@ -12,11 +12,16 @@ import pytest
 
 from tests.app.worker.conftest import as_file, is_equalized, noise
 from tests.conftest import until
+from tests.systems import IS_LINUX
 
 SIZE_MIB = 48
 _BLOCK = 1 << 20
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="mounting a tmpfs needs root")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.linux("mounting a tmpfs"),
+    pytest.mark.skipif(IS_LINUX and os.geteuid() != 0, reason="mounting a tmpfs needs root"),
+]
 
 
 def folders(cluster):

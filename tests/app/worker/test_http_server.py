@@ -6,7 +6,6 @@ They cover clients that use up its connections, break off a request, or name a f
 import json
 import resource
 import socket
-import sys
 import time
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -57,7 +56,10 @@ BEGUN += b"Content-Type: multipart/form-data; boundary=x\r\n\r\n--x"
 
 @pytest.mark.parametrize(
     "crowd",
-    ["unfinished uploads", pytest.param("idle connections and unfinished heads", marks=pytest.mark.slow)],
+    [
+        pytest.param("unfinished uploads", marks=pytest.mark.linux("client addresses other than 127.0.0.1")),
+        pytest.param("idle connections and unfinished heads", marks=pytest.mark.slow),
+    ],
 )
 def test_stalled_connections_do_not_block_probes_or_uploads(cluster, callers, crowd):
     master = cluster.who("master")
@@ -102,7 +104,7 @@ def test_the_probes_have_a_listener_of_their_own(cluster):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits another process's descriptors")
+@pytest.mark.linux("limiting another process's descriptors")
 def test_worker_survives_running_out_of_file_descriptors(cluster, callers):
     worker = cluster.who("worker")
     before = limit_descriptors(worker, spare=3)

@@ -5,7 +5,6 @@ All faults are healed before each test.
 
 import contextlib
 import ipaddress
-import sys
 import uuid
 from contextlib import ExitStack
 
@@ -147,8 +146,6 @@ class Classroom(Client):
 def classroom_of_five(tmp_path_factory):
     """Build the image and start the cluster that the tests of this package share."""
     need("docker")
-    if sys.platform != "linux":
-        pytest.skip("the containers' own addresses can be reached on Linux only")
     run = f"{docker_backend.LABEL}-{uuid.uuid4().hex[:8]}"
     folder = tmp_path_factory.mktemp("containers") / "serviceaccount"
     folder.mkdir()

@@ -10,7 +10,12 @@ from app.zookeeper import paths
 from tests.app.worker.conftest import as_file, noise
 from tests.conftest import until, visit
 
-pytestmark = [pytest.mark.slow, pytest.mark.docker, pytest.mark.timeout(300, func_only=True)]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.docker,
+    pytest.mark.linux("reaching containers by their own addresses"),
+    pytest.mark.timeout(300, func_only=True),
+]
 
 
 def test_wrong_credentials_cannot_read_or_change_znodes(classroom, monkeypatch):

@@ -9,7 +9,12 @@ from app.zookeeper import paths
 from tests.conftest import until
 from tests.inconclusive import InconclusiveRunError
 
-pytestmark = [pytest.mark.slow, pytest.mark.docker, pytest.mark.timeout(300, func_only=True)]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.docker,
+    pytest.mark.linux("reaching containers by their own addresses"),
+    pytest.mark.timeout(300, func_only=True),
+]
 
 DEMOS = ("demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py")
 IN_DOUBT = 4  # the exit status of a run without a verdict

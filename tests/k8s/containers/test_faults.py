@@ -14,7 +14,12 @@ from tests.app.worker.conftest import as_file, is_equalized, noise
 from tests.client import AbortedError
 from tests.conftest import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.docker, pytest.mark.timeout(300, func_only=True)]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.docker,
+    pytest.mark.linux("reaching containers by their own addresses"),
+    pytest.mark.timeout(300, func_only=True),
+]
 
 # Longer than a worker's session (6 s), so that others have noticed.
 BEYOND_A_SESSION_S = 9.0

@@ -17,7 +17,12 @@ from app.zookeeper import client as zk, paths
 from tests.conftest import ROOT, until, visit
 from tests.k8s.containers import hostile_inputs
 
-pytestmark = [pytest.mark.slow, pytest.mark.docker, pytest.mark.timeout(900)]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.docker,
+    pytest.mark.linux("reaching containers by their own addresses"),
+    pytest.mark.timeout(900),
+]
 
 # The kubelet's timeout for a probe (k8s/app.yaml). A quiet machine takes less than a second.
 HEALTHY_S = 5.0
