@@ -109,6 +109,9 @@ class Handler(SequentialEventletHandler):  # type: ignore[misc] # kazoo has no a
 
 def _ready_sockets(rlist: list[Any], wlist: list[Any]) -> _Ready:
     """Return the sockets that are ready now, without waiting."""
+    if not hasattr(_select, "poll"):  # Windows; elsewhere select fails for descriptors above 1023
+        readable, writable, _ = _select.select(rlist, wlist, [], 0)
+        return readable, writable, []
     poller = _select.poll()
     for sock in rlist:
         poller.register(sock, _select.POLLIN)

@@ -10,6 +10,7 @@ import time
 from contextlib import closing
 
 from app.errors import BadSettingError
+from app.os_support import IS_POSIX, WSL_HINT
 from app.settings import Settings
 from lab.console import print_to_stderr
 from lab.zookeeper.backends import BACKEND_PROBES
@@ -53,6 +54,8 @@ CHECKS = {"ZK_HOSTS": check_given_hosts, "container": check_container, "java": B
 
 def problem(kind: str) -> str | None:
     """Return why this ``kind`` of servers cannot be used, or None if it can."""
+    if kind != "ZK_HOSTS" and not IS_POSIX:
+        return f"{WSL_HINT}; or start a server yourself, and set ZK_HOSTS"
     try:
         CHECKS[kind]()
     except (EnsembleError, BadSettingError) as error:

@@ -56,7 +56,7 @@ def listen(number: int, handler: Any) -> Any:
 def open_file(path: Any, flags: int, mode: int = 0o777) -> int:
     if Path(path).is_dir():
         raise PermissionError(13, "Permission denied", str(path))
-    assert flags & O_BINARY, "on Windows this writes other line ends"
+    assert flags & O_BINARY or path == os.devnull, "on Windows this writes other line ends"
     return os.open(path, flags, mode)
 
 
