@@ -1,8 +1,8 @@
-# This workflow runs the parts of .ci/run in parallel, `make test` on the oldest supported Python, and the README's
-# Kubernetes commands on kind.
+# This workflow runs the parts of .ci/run in parallel, `make test` on the oldest supported Python, plain pytest
+# on macOS and Windows, and the README's Kubernetes commands on kind.
 name: tests
 on:
-  push:
+  push: {branches: [main, master]} # other branches are checked once, through their pull requests
   pull_request:
   schedule: [{cron: "17 3 * * 1"}]
   workflow_dispatch:
@@ -16,7 +16,7 @@ jobs:
       matrix: {part: [template, tours, course, tools]}
     steps:
       - uses: actions/checkout@v5
-        with: {fetch-depth: 0} # some tests run the code of earlier releases
+        with: {fetch-depth: 0} # the upgrade tests run earlier releases, and are skipped without them
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - run: .ci/run ${{ matrix.part }}
@@ -29,6 +29,18 @@ jobs:
         with: {python-version: "3.11"}
       - run: make test
         env: {REQUIRE_ZOOKEEPER: "1"}
+  other-systems:
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix: {system: [macos-latest, windows-latest]}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.13"}
+      - run: python -m pip install -r requirements.txt
+      - run: python -m pytest --zookeeper simulated --zookeeper-seeds 2 # these runners have no Linux containers
   cluster:
     runs-on: ubuntu-latest # this runner has Docker, kubectl and kind; make test-cluster creates the cluster
     timeout-minutes: 40
