@@ -1,7 +1,8 @@
 """This pytest plugin decides which tests a run includes.
 
-Plain ``pytest`` runs the fast tests of the template. ``--part NAME`` runs all tests of one part.
-A run that names files, or selects markers with ``-m``, is not limited to a part.
+Plain ``pytest`` runs the fast tests of the template, and so does ``pytest .`` in the project's folder.
+``--part NAME`` runs all tests of one part. A run that names files, or selects tests with ``-m`` or ``-k``, is
+not limited to a part. ``--lf`` and ``--ff`` add the last failures of every part to a plain run.
 
 PYTEST_DONT_REWRITE: other modules import this one before pytest registers it.
 """
@@ -31,6 +32,7 @@ FOLDERS = {
     "tests": "tools",  # homework, proof, released, and the tests of the project as a whole
 }
 PARTS = tuple(dict.fromkeys(FOLDERS.values()))
+_LAST_FAILURES = pytest.StashKey[set[str]]()
 
 
 def part_of(path: Path) -> str | None:
@@ -40,14 +42,37 @@ def part_of(path: Path) -> str | None:
 
 
 def is_plain_run(config: pytest.Config) -> bool:
-    """Return whether the command names no file, marker or part."""
-    names_files = config.args_source != pytest.Config.ArgsSource.TESTPATHS
-    return not (names_files or config.option.markexpr or config.option.part)
+    """Return whether the command names no file, marker, keyword or part."""
+    return not (_names_files(config) or config.option.markexpr or config.option.keyword or config.option.part)
+
+
+def _names_files(config: pytest.Config) -> bool:
+    """Return whether the command names a file or a folder other than the project's own folder."""
+    if config.args_source == pytest.Config.ArgsSource.TESTPATHS:
+        return False
+    named = {(config.invocation_params.dir / argument).resolve() for argument in config.args}
+    return named != {config.rootpath.resolve()}
+
+
+def _added_failures(config: pytest.Config) -> set[str]:
+    """Return the ids of the tests and files that ``--lf`` or ``--ff`` adds to a plain run."""
+    if _LAST_FAILURES not in config.stash:
+        repeats_failures = config.getoption("lf", False) or config.getoption("failedfirst", False)
+        failures = config.cache.get("cache/lastfailed", {}) if repeats_failures else {}
+        config.stash[_LAST_FAILURES] = set(failures) if is_plain_run(config) else set()
+    return config.stash[_LAST_FAILURES]
+
+
+def _has_failed(item: pytest.Item) -> bool:
+    """Return whether the test is an added failure, or is in a file or folder that could not be collected."""
+    return any(node.nodeid in _added_failures(item.config) for node in item.listchain())
 
 
 def is_fast_run(config: pytest.Config) -> bool:
     """Return whether this run leaves out the slow tests, as ``make test`` does."""
-    return is_plain_run(config) or any(f"not {mark}" in config.option.markexpr for mark in ("slow", "whole"))
+    if is_plain_run(config):
+        return not _added_failures(config)
+    return any(f"not {mark}" in config.option.markexpr for mark in ("slow", "whole"))
 
 
 def chosen_part(config: pytest.Config) -> str:
@@ -64,7 +89,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_report_header(config: pytest.Config) -> str | None:
-    if is_plain_run(config):
+    if is_plain_run(config) and not _added_failures(config):
         return "Running the template's fast tests. For other tests, name a file or a folder, or use --part."
     return None
 
@@ -75,6 +100,9 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     if part == "all" or not collection_path.is_relative_to(config.rootpath):
         return None
     path = collection_path.relative_to(config.rootpath)
+    failed_paths = (Path(failure.partition("::")[0]) for failure in _added_failures(config))
+    if any(failed.is_relative_to(path) or path.is_relative_to(failed) for failed in failed_paths):
+        return None
     inside = {owner for folder, owner in FOLDERS.items() if Path(folder).is_relative_to(path)}
     return None if part in {part_of(path), *inside} else True
 
@@ -97,6 +125,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     deselected = []
     for item in items:
         is_left_out = item.get_closest_marker("slow") or item.get_closest_marker("browser")
-        (deselected if is_left_out else kept).append(item)
+        # The file of a failure may belong to another part.
+        is_template = part_of(Path(item.nodeid.partition("::")[0])) == "template"
+        is_kept = (is_template and not is_left_out) or _has_failed(item)
+        (kept if is_kept else deselected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = kept

@@ -54,6 +54,14 @@ def test_plain_pytest_runs_the_fast_tests_of_the_template(selected):
     assert set(selected()) == {(folder, "fast") for folder, part in FOLDERS.items() if part == "template"}
 
 
+def test_the_projects_own_folder_gives_a_plain_run(selected):
+    assert selected(".") == selected()
+
+
+def test_a_keyword_selects_from_all_parts(selected):
+    assert set(selected("-k", "test_slow")) == {(folder, "slow") for folder in SAMPLE_FOLDERS}
+
+
 def test_all_tests_of_a_named_folder_run(selected):
     assert [name for _, name in selected("tests/docs")] == ["fast", "page", "slow", "old_marker"]
 
@@ -64,6 +72,41 @@ def test_all_tests_of_a_named_folder_run(selected):
 )
 def test_a_marker_selects_from_all_parts(selected, marker, names):
     assert set(selected("-m", marker)) == {(folder, name) for folder in SAMPLE_FOLDERS for name in names}
+
+
+FAILING = "import pytest\n@pytest.mark.slow\ndef test_failing(): assert False\ndef test_other(): pass\n"
+
+
+@pytest.fixture
+def after_a_failure(tmp_path):
+    """Return a function that runs pytest in a project in which a slow test of the part `tools` has failed."""
+    files = {
+        "pytest.ini": "[pytest]\ntestpaths = tests\nmarkers =\n  slow\n  whole\n",
+        "tests/conftest.py": (ROOT / "tests/parts.py").read_text(encoding="utf-8"),
+        "tests/scripts/test_script.py": "def test_template(): pass\n",
+        "tests/homework/test_grader.py": FAILING,
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text, encoding="utf-8")
+
+    def run(*arguments):
+        process = python("-B", "-m", "pytest", "-v", "--disable-plugin-autoload", *arguments, cwd=tmp_path)
+        return process.returncode, re.findall(r"::test_(\w+) (?:PASSED|FAILED)", process.stdout)
+
+    assert run("--part", "all")[0] == pytest.ExitCode.TESTS_FAILED
+    return run
+
+
+@pytest.mark.parametrize(("option", "tests"), [("--lf", ["failing"]), ("--ff", ["failing", "template"])])
+def test_the_last_failure_fails_again_although_it_is_in_another_part(after_a_failure, option, tests):
+    assert after_a_failure(option) == (pytest.ExitCode.TESTS_FAILED, tests)
+
+
+def test_a_last_failure_that_no_longer_exists_leaves_a_plain_run(after_a_failure, tmp_path):
+    renamed = FAILING.replace("test_failing", "test_renamed")
+    (tmp_path / "tests/homework/test_grader.py").write_text(renamed, encoding="utf-8")
+    assert after_a_failure("--lf") == (pytest.ExitCode.OK, ["template"])
 
 
 def test_the_folders_of_the_parts_exist():
