@@ -19,10 +19,11 @@ NO_ZOOKEEPER = (
     "real ZooKeeper servers are needed: start Docker, or install ZooKeeper "
     "(sudo apt-get install zookeeper, or brew install zookeeper)"
 )
-# The reasons to skip a test that no installation can remove: the system, the user, the network or the input.
+# The reasons to skip a test that no installation can remove: the system, the user, the network, the input, or
+# a copy of the project without its git history.
 _ABOUT_THE_MACHINE = re.compile(
     r"Linux|Debian|/proc|needs root|IPv6|no \S+ here: |the name 'zookeeper' is known|ZK_HOSTS|ETCD_HISTORIES"
-    r"|--zookeeper simulated"
+    r"|--zookeeper simulated|no git history"
 )
 _configs: list[pytest.Config] = []
 
@@ -44,8 +45,18 @@ def is_about_the_machine(reason: str) -> bool:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Iterator[pytest.TestReport]:
-    """With REQUIRE_TOOLS=1, turn a skip for lack of a tool into a failure."""
-    report = yield
+    """Check the skip of a test."""
+    return _fail_if_tool_is_required((yield))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report() -> Iterator[pytest.CollectReport]:
+    """Check the skip of a whole file or folder."""
+    return _fail_if_tool_is_required((yield))
+
+
+def _fail_if_tool_is_required(report):
+    """With REQUIRE_TOOLS=1, turn a skip for lack of a tool into a failure. Return the report."""
     if report.skipped and not hasattr(report, "wasxfail") and os.environ.get("REQUIRE_TOOLS") == "1":
         reason = report.longrepr[2]
         if not is_about_the_machine(reason):
