@@ -12,6 +12,7 @@ from browser.build.offline import write_manifest
 from tests.browser.pages import open_context, wait_until
 from tests.browser.web_host import copy_without_python_and_docs, web_host
 from tests.commands import ROOT
+from tests.released.commits import extract_release
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -27,14 +28,9 @@ for write in (pages.write_data, pages.write_assets, pages.write_html, offline.wr
 @pytest.fixture
 def site_13_0(built_site, tmp_path):
     """The folder above a site that 13.0 has built. It has no Python and no docs, and today's recordings."""
-    archive = subprocess.run(
-        ["git", "archive", "201a3a75"], cwd=ROOT, capture_output=True, timeout=60, check=False
-    )
-    if archive.returncode != 0:
-        pytest.skip("this copy has no history with release 13.0")
     tree = tmp_path / "13.0"
     (tree / ".venv" / "tab").mkdir(parents=True)
-    subprocess.run(["tar", "-x", "-C", tree], input=archive.stdout, check=True, timeout=60)
+    extract_release("13.0", tree)
     (tree / ".venv" / "tab" / "node_modules").symlink_to(CACHE / "node_modules")
     shutil.copytree(built_site / "tab" / "recordings", tree / "site" / "tab" / "recordings")
     subprocess.run([sys.executable, "-c", BUILD_13_0], cwd=tree, check=True, timeout=600)

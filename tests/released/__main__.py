@@ -31,8 +31,8 @@ from lab.cleanup_guard import GuardedDirectory
 from lab.console import print_to_stderr
 from lab.workers import Workers
 from tests.app.worker.conftest import Cluster
-from tests.conftest import ROOT
 from tests.released import HERE, causal_store, job_in, text_of
+from tests.released.commits import extract_commit
 
 # These are calls of the course notes' functions on a client, as a student makes them.
 BY_HAND = """
@@ -104,10 +104,7 @@ def main():
         os.environ.pop("ZK_HOSTS", None)  # never use existing servers
         return subprocess.call([sys.executable, "-m", "lab", "run", "--servers", "1", "--", *again])
     with GuardedDirectory() as directory, tempfile.TemporaryDirectory() as code:
-        archive = subprocess.run(
-            ["git", "archive", options.commit], cwd=ROOT, stdout=subprocess.PIPE, check=True, timeout=60
-        )
-        subprocess.run(["tar", "-x", "-C", code], input=archive.stdout, check=True, timeout=60)
+        extract_commit(options.commit, code)
         store = recorded(Path(code), os.environ["ZK_HOSTS"], directory)
         folder = HERE / options.version
         folder.mkdir(exist_ok=True)

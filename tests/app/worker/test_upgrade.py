@@ -11,23 +11,19 @@ import pytest
 
 from tests.app.worker.conftest import PATIENCE_S, as_file, is_equalized, noise
 from tests.app.worker.forked_workers import WORKER, Forked
-from tests.commands import ROOT, python
+from tests.commands import python
 from tests.k8s.test_documented_commands import lines_of
+from tests.released.commits import COMMITS, extract_release
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
-FIRST = "aec68f7"  # this release has no job history, and removes every result that it has no record of
+FIRST = "10.0"  # this release has no job history, and removes every result that it has no record of
 
 
-@pytest.fixture(params=[FIRST, "8d1c273", "4c04658", "f8951413", "201a3a75"])
+@pytest.fixture(params=COMMITS)
 def released(request, tmp_path):
-    """An earlier release's commit, and the command that starts its worker with the installed packages."""
-    archive = subprocess.run(
-        ["git", "archive", request.param, "app"], cwd=ROOT, capture_output=True, timeout=60, check=False
-    )
-    if archive.returncode != 0:
-        pytest.skip(f"this copy has no history with {request.param}")
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True, timeout=60)
+    """An earlier release, and the command that starts its worker with the installed packages."""
+    extract_release(request.param, tmp_path, "app")
     # Otherwise the job process of each worker would compile the same files.
     python("-m", "compileall", "-q", tmp_path, check=True)
     return request.param, Forked(tree=tmp_path)
@@ -70,7 +66,7 @@ class Story:
         assert {*self.pictures} <= {job["id"] for job in self.cluster.of_master("/jobs").json()}
 
 
-def test_jobs_survive_a_rolling_downgrade_and_upgrade(cluster, released):
+def test_jobs_survive_a_rolling_downgrade_and_upgrade(released, cluster):
     release, command = released
     lines = [line.split(" -- ")[1] for line in lines_of("CHANGELOG.md") if "/shared/kept" in line]
 

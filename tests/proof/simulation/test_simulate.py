@@ -10,6 +10,7 @@ from proof import mutants
 from proof.simulation.workloads import WORKLOADS
 from tests.commands import python
 from tests.conftest import ROOT
+from tests.prerequisites import require_program
 
 
 def simulate(tree, *options):
@@ -19,6 +20,7 @@ def simulate(tree, *options):
 @pytest.fixture(scope="module")
 def broken(tmp_path_factory):
     """Return a copy of the project in which a read uses a plain get."""
+    require_program("git")
     tree = mutants.copy_source_tree(tmp_path_factory.mktemp("broken"), ("app", "lab", "proof"))
     subprocess.run(["git", "apply", ROOT / "docs/exercises/plain_get.patch"], cwd=tree, check=True)
     return tree

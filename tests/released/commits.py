@@ -1,0 +1,43 @@
+"""This module takes the code of an earlier release from the git history."""
+
+import subprocess
+
+import pytest
+
+from tests.commands import ROOT, ended
+from tests.prerequisites import require_program
+
+COMMITS = {
+    "10.0": "aec68f7",
+    "10.1": "8d1c273",
+    "11.0": "4c04658",
+    "12.0": "f8951413",
+    "13.0": "201a3a75",
+    "14.0": "b3101782",
+    "15.0": "889bf32c",
+}
+
+
+def extract_release(release, folder, *paths):
+    """Write a release's files, or only these paths, into a folder. Without its commit, skip the test."""
+    if not _has_commit(COMMITS[release]):
+        pytest.skip("this copy of the project has no git history of the earlier releases")
+    extract_commit(COMMITS[release], folder, *paths)
+
+
+def extract_commit(commit, folder, *paths):
+    """Write a commit's files, or only these paths, into a folder."""
+    command = ["git", "archive", commit, *paths]
+    archive = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=True, timeout=60)
+    subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True, timeout=60)
+
+
+def _has_commit(commit):
+    if not (ROOT / ".git").exists():
+        return False
+    require_program("git")
+    process = ended("git", "rev-parse", "--verify", "--quiet", f"{commit}^{{commit}}", cwd=ROOT)
+    assert process.returncode in (0, 1), (
+        process.stderr
+    )  # another status means that git cannot read the history
+    return process.returncode == 0
