@@ -25,6 +25,11 @@ SITE = TOP / "site"
 DEMO_URL = "index.html?demo=hard&seed=7"
 TIMES = 5
 IS_PLAYABLE = """() => document.querySelector("#first-level [data-move], #opening button") !== null"""
+# This is true once the replay on the first screen of a 14.0 site has gone from its first step to the next.
+PICTURE_HAS_MOVED = """() => {
+  const step = document.getElementById("opening")?.dataset.step;
+  return step && step !== (window.firstStep ??= step);
+}"""
 _HAS_VERDICT = """() => document.getElementById("verdict")?.textContent.startsWith("VERDICT held")"""
 _SLOW_BITS_PER_S, _SLOW_ROUND_TRIP_S = 4e6, 0.04
 _CHUNK_BYTES = 8192

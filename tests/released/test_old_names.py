@@ -305,6 +305,10 @@ def test_the_archive_function_of_release_12_unpacks_a_class(tmp_path):
     assert (folder / "quorum.py").read_text() == "pass"
 
 
+def test_the_site_benchmark_keeps_its_condition_of_release_14():
+    assert "firstStep" in importlib.import_module("proof.bench.site_loading").PICTURE_HAS_MOVED
+
+
 def test_a_pickle_from_before_the_last_fields_of_a_class_gets_their_defaults():
     finding = Finding("held", 1, "a sentence")
     with mock.patch.object(Finding, "__getstate__", return_value=["held", 1, "a sentence", ()]):
