@@ -63,7 +63,7 @@ undeploy: ready-demo   ## Remove from minikube everything that make deploy creat
 
 lab: ready-all   ## Start ZooKeeper and five workers, with the web UI at http://127.0.0.1:8080, until Ctrl-C
 
-test-cluster: ready-all   ## Test the documented Kubernetes commands under faults, on a real Kubernetes cluster (20 minutes)
+test-cluster: ready-all   ## Test the documented Kubernetes commands under faults, on a real Kubernetes cluster
 
 ##@ The teaching kit
 
