@@ -3,7 +3,8 @@
 import configparser
 import shlex
 import shutil
-import sys
+import site
+import venv
 from contextlib import closing
 from fnmatch import fnmatch
 from pathlib import Path
@@ -16,7 +17,7 @@ from lab.console import print_to_stderr
 from lab.course_modules import DEMOS
 from lab.workers import Workers
 from tests.app.worker.conftest import Cluster
-from tests.commands import python, surroundings
+from tests.commands import ended, surroundings
 from tests.conftest import laboratory
 
 pytestmark = pytest.mark.slow
@@ -53,11 +54,32 @@ def copy_without(removed, copy):
         shutil.copytree(TOP / folder, copy / folder, ignore=ignored)
     for file in (*TOP.glob("*.py"), TOP / "pyproject.toml"):
         shutil.copy(file, copy)
+    create_environment(copy)
     return copy
 
 
+def create_environment(copy):
+    """Give the copy a Python that has the installed packages, but cannot import from the original project.
+
+    The project's own environment has the original on its path, which would supply every removed package.
+    """
+    venv.create(copy / ".venv", symlinks=True)
+    (packages,) = copy.glob(".venv/lib/python*/site-packages")
+    # Python does not read the .pth files of the folders that a .pth file names.
+    folders = (copy, *site.getsitepackages())
+    (packages / "copy.pth").write_text("".join(f"{folder}\n" for folder in folders), encoding="utf-8")
+
+
+def python_of(copy):
+    return str(copy / ".venv" / "bin" / "python")
+
+
+def run_in(copy, *arguments):
+    return ended(python_of(copy), *arguments, cwd=copy, env=surroundings("PYTHONPATH", "PYTEST_ADDOPTS"))
+
+
 def output_in(copy, *arguments):
-    process = python(*arguments, cwd=copy, env=surroundings("PYTHONPATH", "PYTEST_ADDOPTS"))
+    process = run_in(copy, *arguments)
     assert process.returncode == 0, process.stdout + process.stderr
     return process.stdout
 
@@ -70,6 +92,11 @@ def scripts_only(tmp_path_factory):
     for file in RUN_ROOT:
         shutil.copy(TOP / file, copy / file)
     return copy
+
+
+@pytest.mark.parametrize("package", ["homework", "proof", "browser", "docs", "app.web"])
+def test_a_removed_package_cannot_be_imported(package, scripts_only):
+    assert f"No module named '{package}'" in run_in(scripts_only, "-c", f"import {package}").stderr
 
 
 @pytest.mark.parametrize("script", DEMOS.values())
@@ -85,7 +112,7 @@ def test_the_tests_of_the_scripts_pass_without_the_cluster_and_the_teaching_kit(
 
 def test_the_workers_finish_a_job_without_the_teaching_kit(tmp_path):
     copy = copy_without(teaching_kit(), tmp_path)
-    worker = shlex.join(["env", "PYTHONPATH=", "CLASSROOM=0", sys.executable, "-m", "app"])
+    worker = shlex.join(["env", "PYTHONPATH=", "CLASSROOM=0", python_of(copy), "-m", "app"])
     command = ["sh", "-c", f"cd {shlex.quote(str(copy))} && exec {worker}"]
     with (
         laboratory(1) as servers,
