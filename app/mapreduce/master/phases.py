@@ -224,7 +224,8 @@ class PhaseScheduler:
     def _collect(self, phase: str, indices: list[int], done: dict[int, Done]) -> None:
         """Read the outcomes of the given tasks. This sets no watch for a task that has been reopened."""
         deadline = zk.Deadline(zk.STEP_S)
-        wanted = [index for index in indices if index not in done]
+        # A reopened task may be listed twice, because the deletion of its outcome also fires a watch.
+        wanted = [index for index in dict.fromkeys(indices) if index not in done]
         requests = [(index, self._client.get_async(paths.done(self._id, phase, index))) for index in wanted]
         for index, result in requests:
             with suppress(NoNodeError):
