@@ -255,4 +255,4 @@ def test_each_claim_of_a_task_writes_a_file_with_a_new_name(job, offer, monkeypa
     first = outcome_of(job)
     job.client.delete(paths.done(JOB_ID, "lower", 0))
     offer(round=1)
-    assert outcome_of(job).file != first.file
+    assert outcome_of(job).file not in (None, first.file)
