@@ -106,7 +106,11 @@ class LocalWorker:
         return self._process.pid if self._process is not None else None
 
     def children(self) -> list[int]:
-        """Return the IDs of the child processes, that is, of the job process if any. Linux only."""
+        """Return the IDs of the child processes, that is, of the job process if any."""
+        if sys.platform != "linux":  # on Linux, /proc serves also where pgrep is not installed
+            command = ["pgrep", "-P", str(self.pid)]
+            found = subprocess.run(command, capture_output=True, timeout=30, check=False)
+            return [int(pid) for pid in found.stdout.split()]
         listed = Path(f"/proc/{self.pid}/task/{self.pid}/children")
         return [int(pid) for pid in listed.read_text(encoding="ascii").split()]
 

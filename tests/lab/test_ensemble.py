@@ -9,6 +9,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
 from app.harness.server_control import ServerControl, ServerControlError
+from lab.cleanup_guard import GuardedDirectory
 from lab.zookeeper.backends import control_socket
 from lab.zookeeper.ensemble import EnsembleError, free_ports
 from tests.conftest import until
@@ -182,10 +183,16 @@ def test_readiness_timeout_reports_the_state_of_each_server(ensemble):
         ensemble.wait_ready(deadline_s=5)
 
 
-def test_faults_can_be_injected_through_the_control_socket(ensemble, tmp_path):
-    path = tmp_path / "c.sock"
-    with control_socket(ensemble, path):
-        servers = ServerControl.from_environment({"LAB_CONTROL": str(path)})
+@pytest.fixture
+def socket_path():
+    """Yield a path for a Unix socket. On macOS, a path in ``tmp_path`` would be too long."""
+    with GuardedDirectory() as directory:
+        yield directory.path / "c.sock"
+
+
+def test_faults_can_be_injected_through_the_control_socket(ensemble, socket_path):
+    with control_socket(ensemble, socket_path):
+        servers = ServerControl.from_environment({"LAB_CONTROL": str(socket_path)})
         assert [status.hosts for status in servers.status()] == ensemble.hosts.split(",")
         leader = leader_of(ensemble).index
         until(lambda: servers.leader() == leader, servers.status)
@@ -205,11 +212,10 @@ def test_faults_can_be_injected_through_the_control_socket(ensemble, tmp_path):
         servers.status()
 
 
-def test_malformed_control_request_gets_a_one_line_error(ensemble, tmp_path):
-    path = tmp_path / "c.sock"
-    with control_socket(ensemble, path), socket.socket(socket.AF_UNIX) as connection:
+def test_malformed_control_request_gets_a_one_line_error(ensemble, socket_path):
+    with control_socket(ensemble, socket_path), socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(60)
-        connection.connect(str(path))
+        connection.connect(str(socket_path))
         with connection.makefile("rwb") as lines:
             for nonsense in NONSENSE:
                 lines.write(nonsense + b"\n")

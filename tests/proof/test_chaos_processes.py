@@ -7,6 +7,7 @@ import sys
 import time
 from contextlib import contextmanager
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +15,7 @@ from lab.cleanup_guard import GuardedDirectory
 from lab.workers import LocalWorker
 from proof.chaos.environment import MAX_DESCRIPTORS, descriptor_leaks, leaked_processes
 from tests.conftest import until
+from tests.prerequisites import require_program
 
 pytestmark = pytest.mark.linux("/proc")
 
@@ -69,3 +71,13 @@ def test_a_process_that_belongs_to_no_worker_is_reported():
 def test_a_worker_may_have_only_one_job_process(processes, strange):
     with worker(processes=processes) as (pod, environment):
         assert len(list(leaked_processes([pod], Path(environment["SHARED_DIR"])))) == strange
+
+
+def test_a_workers_children_are_also_found_without_proc(monkeypatch):
+    require_program("pgrep")
+    with worker(processes=2) as (pod, _):
+        from_proc = pod.children()
+        monkeypatch.setattr("lab.workers.sys", SimpleNamespace(platform="darwin"))
+
+        assert len(from_proc) == 2
+        assert sorted(pod.children()) == sorted(from_proc)

@@ -117,6 +117,7 @@ def test_job_output_cannot_pass_for_a_reply_of_the_process(process, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.linux("enforcing the memory limit")
 def test_tiff_with_an_oversized_strip_is_reported_as_out_of_memory(process, tmp_path):
     """The picture fits in memory, but the picture and its strip together do not."""
     path, side = tmp_path / "source", 7_000
