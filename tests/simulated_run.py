@@ -44,7 +44,11 @@ def run(item):
         reason = f"the test's process exited with {status}"
         return [pytest.TestReport(item.nodeid, item.location, {}, "failed", reason, "call")]
     read = item.config.hook.pytest_report_from_serializable
-    return [read(config=item.config, data=data) for data in json.loads(output)]
+    reports = [read(config=item.config, data=data) for data in json.loads(output)]
+    for report in reports:
+        if isinstance(report.longrepr, list):  # pytest needs the place and reason of a skip as a tuple
+            report.longrepr = tuple(report.longrepr)
+    return reports
 
 
 def _in_the_child(item, writing):

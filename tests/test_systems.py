@@ -17,6 +17,13 @@ def test_marked(): pass
 
 def test_unmarked(): pass
 """
+SKIPPED_IN_A_FORK = """
+import pytest
+
+@pytest.mark.servers("simulated")
+@pytest.mark.skip(reason="on purpose")
+def test_skipped(ensemble): pass
+"""
 USES_A_SERVER = """
 def test_create(zookeeper):
     client = zookeeper.client()
@@ -35,14 +42,15 @@ def pytest_on_windows(*arguments, **variables):
 @pytest.mark.parametrize(("is_linux", "skipped"), [(True, 0), (False, 1)])
 def test_the_marker_skips_a_test_only_on_other_systems(is_linux, skipped, tmp_path):
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = linux\n", encoding="utf-8")
-    (tmp_path / "test_sample.py").write_text(NEEDS_LINUX, encoding="utf-8")
+    sample = tmp_path / "test_sample.py"
+    sample.write_text(NEEDS_LINUX, encoding="utf-8")
     (tmp_path / "conftest.py").write_text(
         f"from tests import systems\nsystems.IS_LINUX = {is_linux}\n", encoding="utf-8"
     )
     plugins = ("-p", "tests.parts", "-p", systems.__name__, "-p", prerequisites.__name__)
     environ = {**surroundings(), "REQUIRE_TOOLS": "1"}  # another system is not a missing tool
 
-    process = python("-m", "pytest", "-v", "--disable-plugin-autoload", *plugins, tmp_path, env=environ)
+    process = python("-m", "pytest", "-v", "--disable-plugin-autoload", *plugins, sample, env=environ)
 
     assert process.returncode == 0, process.stdout
     assert (process.stdout.count("PASSED"), process.stdout.count("SKIPPED")) == (2 - skipped, skipped)
@@ -81,3 +89,16 @@ def test_the_fixture_on_windows_uses_the_servers_of_zk_hosts(ensemble, tmp_path)
 def test_servers_that_windows_cannot_start_name_wsl(kind, monkeypatch):
     monkeypatch.setattr(_availability, "IS_POSIX", False)
     assert WSL_HINT in _availability.problem(kind)
+
+
+@pytest.mark.slow
+def test_a_forked_test_can_be_skipped_in_a_verbose_run(tmp_path):
+    (tmp_path / "test_sample.py").write_text(SKIPPED_IN_A_FORK, encoding="utf-8")
+    plugins = ("-p", "lab._testing.plugin", "-p", "tests.protocol_fixtures")
+
+    process = python(
+        "-m", "pytest", "-v", "--disable-plugin-autoload", *plugins, tmp_path, env=surroundings()
+    )
+
+    assert process.returncode == 0, process.stdout
+    assert "[simulated] SKIPPED" in process.stdout
