@@ -162,7 +162,7 @@ def test_silence_counts_from_the_disconnect_and_resets_on_reconnect(place, link)
         with cut(link, down=True):
             lost = eventually(lambda: run.silent_s)
             eventlet.sleep(0.3)
-            assert run.silent_s >= lost + 0.3
+            assert run.silent_s >= lost + 0.3 - 1e-9  # virtual time is exact, except for rounding
         eventually(lambda: run.silent_s == 0.0)
 
 
