@@ -1,7 +1,7 @@
 """This module copies the results of ``make bench`` into the tables of docs/reference/benchmarks.md.
 
 Run it as ``python -m docs.generate.benchmarks``, after a complete run on an idle machine. The causal
-store has its own table, which a run of only that section refreshes too.
+store, the scripts and the fixture have their own tables, which a run of only that section refreshes too.
 """
 
 import json
@@ -16,6 +16,7 @@ from proof.bench.sampling import TRACE_OFF_TARGET, TRACE_ON_TARGET
 PAGE, REPORT = TOP / "docs" / "reference" / "benchmarks.md", TOP / "bench-results" / "bench.json"
 # The parts of the report that hold single measurements, and the prefix of their rows.
 _PREFIXES = {"worker": "", "replay": "replay: ", "scenarios": "`make play`, "}
+_HEADINGS = "Measurement | Result | Target"
 _UNITS = {"x": "times"}
 
 
@@ -29,13 +30,33 @@ def _causal_table(report: Mapping[str, Any]) -> str:
     return _markdown(_measurement_rows(report.get("causal", ())), report["machine"])
 
 
-def _markdown(cells: Iterable[tuple[str, str, str]], machine: Mapping[str, Any]) -> str:
+def _scripts_table(report: Mapping[str, Any]) -> str:
+    """Return the table of the scripts, or "" if the report lacks that section."""
+    rows = [
+        (
+            f"`{cost['script']}`",
+            f"{_amount(cost['elapsed_ratio'], 'x')} ({cost['elapsed_s']:.2f} s)",
+            f"{_amount(cost['processor_ratio'], 'x')} ({cost['processor_s']:.2f} s)",
+        )
+        for cost in report.get("scripts", ())
+    ]
+    return _markdown(rows, report["machine"], "Script | Time | CPU time")
+
+
+def _fixture_table(report: Mapping[str, Any]) -> str:
+    """Return the table of the fixture, or "" if the report lacks that section."""
+    return _markdown(_measurement_rows(report.get("fixture", ())), report["machine"])
+
+
+def _markdown(
+    cells: Iterable[tuple[str, str, str]], machine: Mapping[str, Any], headings: str = _HEADINGS
+) -> str:
     """Return a Markdown table, followed by a sentence about the machine. Without rows, return ""."""
     rows = "".join(f"| {' | '.join(row)} |\n" for row in cells)
     if not rows:
         return ""
     return (
-        f"| Measurement | Result | Target |\n|---|--:|--:|\n{rows}\n"
+        f"| {headings} |\n|---|--:|--:|\n{rows}\n"
         f"The machine had {machine['cores']} cores, {machine['system']} and Python {machine['Python']}.\n"
     )
 
@@ -49,7 +70,7 @@ def _rows(report: Mapping[str, Any]) -> Iterator[tuple[str, str, str]]:
     for cost in report["trace"]:
         for state, target in (("off", TRACE_OFF_TARGET), ("on", TRACE_ON_TARGET)):
             result = _result(cost[state]["median"], "x", over=cost[state]["verdict"] == "over")
-            yield f"demo `{cost['demo']}`: CPU time with recording {state}", result, _amount(target, "x")
+            yield f"tour `{cost['demo']}`: CPU time with recording {state}", result, _amount(target, "x")
     for growth in report["growth"]:
         first = growth["series"][0]
         loads = [point["load"] for point in first["points"]]
@@ -79,8 +100,13 @@ def _fills_main_table(report: Mapping[str, Any]) -> bool:
 
 def _with_tables(page: str, report: Mapping[str, Any]) -> str:
     """Return the page with each table replaced for which the report has results of every kind."""
-    main_table = _table(report) if _fills_main_table(report) else ""
-    for marker, table in (("bench.json", main_table), ("bench.json: causal", _causal_table(report))):
+    tables = {
+        "bench.json": _table(report) if _fills_main_table(report) else "",
+        "bench.json: causal": _causal_table(report),
+        "bench.json: scripts": _scripts_table(report),
+        "bench.json: fixture": _fixture_table(report),
+    }
+    for marker, table in tables.items():
         if table:
             before, opening, rest = page.partition(f"<!-- {marker} -->\n")
             page = before + opening + table + rest[rest.index("<!-- end -->") :]

@@ -11,6 +11,9 @@ scaling         how the protocols scale: the exponent of a power law, and the bo
 worker_speed    five worker processes: uploads and their scaling, idle cost, and failover
 trace_cost      the processor time that recording a trace adds
 replay_cost     the replay viewer against the plain timeline
+_script_cost    a run of each script
+_fixture_cost   the pytest fixture, with the tests in _fixture_workloads
+_commands       the times of a whole command
 defaults        the default number of samples
 sampling        sampling and result types
 cluster         the worker processes and their client
@@ -41,9 +44,11 @@ SECTIONS = {
     "replicas": "latency of quorum reads and writes with 3 to 51 replicas",
     "watchers": "convergence time with 5 to 500 configuration replicas",
     "clients": "latency and throughput of one register with 1 to 64 clients",
-    "trace": "CPU time that recording a trace adds to each simulated demo",
+    "trace": "CPU time that recording a trace adds to each simulated tour",
     "replay": "time and memory to open and scrub the replay of 10,000 and 100,000 events",
     "scenarios": "time and memory of a move and an undo in a scenario",
+    "scripts": "time and CPU time of a run of each script",
+    "fixture": "time of simulated seeds, cost of a request and memory under the pytest fixture",
     "pictures": "time for five workers to process an image of 1 to 75 megapixels",
     "photos": "time for five workers to process 30 photos of 12 megapixels, uploaded at once",
     "small-uploads": "latency and throughput of 10 kB uploads from 1, 8 and 30 clients",

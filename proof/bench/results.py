@@ -10,18 +10,20 @@ from proof.bench.sampling import (
     TRACE_OFF_TARGET,
     TRACE_ON_TARGET,
     CausalCost,
+    FixtureCost,
     Measured,
     Measurement,
     OperationLatency,
     ReplayCost,
     ScalingResult,
     ScenarioCost,
+    ScriptCost,
     Series,
     TraceCost,
 )
 
 _WIDTH = 100
-_SCENARIOS = "make play, against a simulated quorum demo"
+_SCENARIOS = "make play, against a simulated quorum tour"
 # Programs select results in the JSON output by their names, so those names never change. The tables and the
 # chart show these labels instead.
 _LABELS = {
@@ -51,10 +53,12 @@ class BenchmarkResults:
         figures: The single measurements of the workers.
         growths: The scaling measurements.
         left_out: What could not be measured, each with the reason.
-        trace_costs: The cost of recording a trace, for each demo.
+        trace_costs: The cost of recording a trace, for each tour.
         replay_costs: The ratios of the replay viewer.
         scenario_costs: The ratios of ``make play``.
         causal_costs: The measurements of the causal store.
+        script_costs: The times of each script.
+        fixture_costs: The ratios of the pytest fixture.
     """
 
     samples: int
@@ -67,6 +71,8 @@ class BenchmarkResults:
     replay_costs: list[ReplayCost] = field(default_factory=list)
     scenario_costs: list[ScenarioCost] = field(default_factory=list)
     causal_costs: list[CausalCost] = field(default_factory=list)
+    script_costs: list[ScriptCost] = field(default_factory=list)
+    fixture_costs: list[FixtureCost] = field(default_factory=list)
 
     def take(self, measured: Measured) -> None:
         """Add the results of one section."""
@@ -77,6 +83,8 @@ class BenchmarkResults:
         self.causal_costs += [result for result in measured if isinstance(result, CausalCost)]
         self.growths += [result for result in measured if isinstance(result, ScalingResult)]
         self.trace_costs += [result for result in measured if isinstance(result, TraceCost)]
+        self.script_costs += [result for result in measured if isinstance(result, ScriptCost)]
+        self.fixture_costs += [result for result in measured if isinstance(result, FixtureCost)]
 
     def as_json(self) -> str:
         """Return the results as JSON text, including ratios and fitted exponents."""
@@ -97,6 +105,8 @@ class BenchmarkResults:
             "replay": [{**asdict(cost), "over": cost.over} for cost in self.replay_costs],
             "scenarios": [{**asdict(cost), "over": cost.over} for cost in self.scenario_costs],
             "causal": [{**asdict(cost), "over": cost.over} for cost in self.causal_costs],
+            "scripts": [asdict(cost) for cost in self.script_costs],
+            "fixture": [{**asdict(cost), "over": cost.over} for cost in self.fixture_costs],
             "left_out": self.left_out,
         }
         return json.dumps(document)
@@ -111,6 +121,8 @@ class BenchmarkResults:
             _trace_lines(self.trace_costs) if self.trace_costs else "",
             _measurement_lines(self.replay_costs, "the replay viewer") if self.replay_costs else "",
             _measurement_lines(self.scenario_costs, _SCENARIOS) if self.scenario_costs else "",
+            _script_lines(self.script_costs) if self.script_costs else "",
+            _measurement_lines(self.fixture_costs, "the fixture zookeeper") if self.fixture_costs else "",
             "\n".join(f"not measured: {reason}" for reason in self.left_out),
             "measured on: " + ", ".join(f"{name} {value}" for name, value in self.machine.items()),
         ]
@@ -154,11 +166,25 @@ def _measurement_lines(figures: Sequence[Measurement], heading: str = "five work
 
 def _trace_lines(costs: Sequence[TraceCost]) -> str:
     lines = [
-        "recording a trace: processor time of a simulated demo, relative to the same without the hooks",
+        "recording a trace: processor time of a simulated tour, relative to the same without the hooks",
         "(median of the rounds, with its 95 % confidence interval)",
-        f"demo    baseline ms  {f'off (target {TRACE_OFF_TARGET})':34}  on (target {TRACE_ON_TARGET})",
+        f"tour    baseline ms  {f'off (target {TRACE_OFF_TARGET})':34}  on (target {TRACE_ON_TARGET})",
     ]
     lines += [f"{cost.demo:8}{cost.baseline_ms:11.0f}  {cost.off!s:34}  {cost.on}" for cost in costs]
+    return "\n".join(lines)
+
+
+def _script_lines(costs: Sequence[ScriptCost]) -> str:
+    width = max(len(cost.script) for cost in costs)
+    lines = [
+        "the scripts: a whole run, relative to starting Python and connecting to ZooKeeper",
+        f"{'script':{width}}  time s   ratio   CPU s   ratio",
+    ]
+    lines += [
+        f"{cost.script:{width}}{cost.elapsed_s:8.2f}{cost.elapsed_ratio:8.2f}"
+        f"{cost.processor_s:8.2f}{cost.processor_ratio:8.2f}"
+        for cost in costs
+    ]
     return "\n".join(lines)
 
 

@@ -15,6 +15,8 @@ from app.zookeeper import client as zk
 from lab.console import print_to_stderr
 from lab.workers import WorkersError
 from proof.bench import causal, protocols, replay_section, scaling, scenario_cost, trace_cost, worker_speed
+from proof.bench._fixture_cost import fixture
+from proof.bench._script_cost import scripts
 from proof.bench.cluster import BenchmarkCluster
 from proof.bench.results import BenchmarkResults
 from proof.bench.sampling import Effort, Measured
@@ -30,6 +32,8 @@ _PROTOCOLS: Mapping[str, Callable[[str, Effort], Measured]] = {
     "trace": trace_cost.recording,
     "replay": replay_section.replay,
     "scenarios": scenario_cost.scenarios,
+    "scripts": scripts,
+    "fixture": fixture,
 }
 _WORKERS: Mapping[str, Callable[[BenchmarkCluster, Effort], Measured]] = {
     "pictures": worker_speed.pictures,

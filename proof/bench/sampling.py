@@ -87,7 +87,7 @@ TRACE_OFF_TARGET, TRACE_ON_TARGET = 1.03, 1.15
 
 @dataclass(frozen=True, slots=True)
 class TraceCost:
-    """The median processor time of one simulated demo, in milliseconds.
+    """The median processor time of one simulated tour, in milliseconds.
 
     Attributes:
         baseline_ms: The time without the hooks in the ZooKeeper client.
@@ -123,6 +123,22 @@ class ScenarioCost(Measurement):
 @dataclass(frozen=True, slots=True)
 class CausalCost(Measurement):
     """A measurement of the causal store, as a ratio or a count."""
+
+
+@dataclass(frozen=True, slots=True)
+class FixtureCost(Measurement):
+    """A ratio of two measurements of the pytest fixture ``zookeeper``."""
+
+
+@dataclass(frozen=True, slots=True)
+class ScriptCost:
+    """The median times of a script's run, in seconds and relative to a program that only connects."""
+
+    script: str
+    elapsed_s: float
+    processor_s: float
+    elapsed_ratio: float
+    processor_ratio: float
 
 
 @dataclass(frozen=True, slots=True)
@@ -225,7 +241,7 @@ class ScalingResult:
     rate: str = ""
 
 
-Measured: TypeAlias = Sequence[OperationLatency | Measurement | ScalingResult | TraceCost]
+Measured: TypeAlias = Sequence[OperationLatency | Measurement | ScalingResult | TraceCost | ScriptCost]
 
 
 # -- sampling --

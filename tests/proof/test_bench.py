@@ -1,11 +1,12 @@
 """These tests check that the benchmark finishes and reports every section. They do not judge speed."""
 
 import json
+import sys
 from xml.etree import ElementTree
 
 import pytest
 
-from docs.generate.benchmarks import PAGE, _causal_table, _table, _with_tables
+from docs.generate.benchmarks import PAGE, _causal_table, _fixture_table, _scripts_table, _table, _with_tables
 from lab.zookeeper import java_install
 from proof.bench import SECTIONS
 from proof.bench.results import label
@@ -59,7 +60,7 @@ def results(first_run):
         names = {reason.partition(":")[0] for reason in left_out}
         sections = names & SECTIONS.keys() | (_WORKERS.keys() if "five workers" in names else set())
         reports.append(bench("--only", ",".join(sections)))
-    parts = ("rows", "growth", "worker", "trace", "replay", "scenarios", "causal")
+    parts = ("rows", "growth", "worker", "trace", "replay", "scenarios", "causal", "scripts", "fixture")
     return {part: [entry for report in reports for entry in report[part]] for part in parts}
 
 
@@ -122,12 +123,37 @@ def test_causal_reads_send_no_request_and_vectors_do_not_grow(results):
     assert [value for what, value in values.items() if "vector" in what] == [1]
 
 
+def test_each_script_is_compared_with_the_same_baseline(results):
+    costs = results["scripts"]
+    assert [cost["script"].split("_")[1] for cost in costs] == ["easy", "medium", "hard"]
+    for time in ("elapsed", "processor"):
+        baseline_s, *others = [cost[f"{time}_s"] / cost[f"{time}_ratio"] for cost in costs]
+        assert baseline_s > 0
+        assert others == pytest.approx([baseline_s] * 2)
+
+
+def test_the_fixture_is_measured_in_ratios(results):
+    ratios = results["fixture"]
+    assert len(ratios) == 1 + bool(java_install.find()) + (sys.platform == "linux")
+    assert all(ratio["value"] > 0 and ratio["unit"] == "x" for ratio in ratios)
+
+
 def test_the_table_for_the_docs_has_a_row_for_every_result(results, first_run):
-    tables = [table({**first_run[0], **results}).splitlines() for table in (_table, _causal_table)]
+    kinds = (_table, _causal_table, _scripts_table, _fixture_table)
+    tables = [table({**first_run[0], **results}).splitlines() for table in kinds]
     rows = [line for table in tables for line in table[1:] if line.startswith("| ")]
     assert len(rows) == sum(map(len, results.values())) + len(results["trace"])  # recording off and on
 
 
 def test_a_partial_run_leaves_the_main_table_of_the_docs_alone(results, first_run):
     page = PAGE.read_text(encoding="utf-8")
-    assert _with_tables(page, {**first_run[0], **results, "worker": [], "causal": []}) == page
+    missing = {part: [] for part in ("worker", "causal", "scripts", "fixture")}
+    assert _with_tables(page, {**first_run[0], **results, **missing}) == page
+
+
+@pytest.mark.parametrize(("part", "table"), [("scripts", _scripts_table), ("fixture", _fixture_table)])
+def test_a_run_of_one_section_fills_its_table_in_the_docs(results, first_run, part, table):
+    report = {**first_run[0], **dict.fromkeys(results, ()), part: results[part]}
+    page = _with_tables(PAGE.read_text(encoding="utf-8"), report)
+    assert table(report)
+    assert f"<!-- bench.json: {part} -->\n{table(report)}<!-- end -->" in page

@@ -1,0 +1,85 @@
+"""This module measures the pytest fixture ``zookeeper``, by running the tests in ``_fixture_workloads``."""
+
+import json
+import os
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+from statistics import median
+
+from lab.console import print_to_stderr
+from lab.course_modules import TOP
+from lab.zookeeper import java_install
+from proof.bench._commands import run_command
+from proof.bench.sampling import Effort, FixtureCost, Measured
+
+_WORKLOADS = Path(__file__).with_name("_fixture_workloads.py")
+_TEST_FILE = "test_workloads.py"
+_ROUNDS = 3
+_SEEDS = 20
+_MEMORY_SEEDS = 100
+_ELECTION_TARGET = 0.5
+_REQUEST_TARGET = 2.0
+_MEMORY_TARGET = 1.02  # no growth, apart from the noise of the measurement
+
+
+def fixture(hosts: str, effort: Effort) -> Measured:
+    """Measure the time of seeds, the cost of a request, and memory. The servers at ``hosts`` are not used.
+
+    Raises:
+        ChildProcessError: pytest failed or did not finish.
+    """
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        shutil.copyfile(_WORKLOADS, folder / _TEST_FILE)
+        results = [_request_cost(folder, effort)]  # this run also fills the caches for the timed ones
+        if java_install.find():
+            results.insert(0, _election_time(folder, effort))
+        else:
+            print_to_stderr("bench: fixture: the election is not timed without ZooKeeper for Java")
+        if sys.platform == "linux":
+            results.append(_memory_growth(folder, effort))
+        return results
+
+
+def _election_time(folder: Path, effort: Effort) -> FixtureCost:
+    simulated, real = [], []
+    for _ in range(effort.times(_ROUNDS)):
+        simulated.append(_pytest_s(folder, "test_election", *_simulated(_SEEDS)))
+        real.append(_pytest_s(folder, "test_election", "--zookeeper", "java"))
+    what = f"election with a crash: {_SEEDS} simulated seeds relative to a run on Java ({median(real):.1f} s)"
+    return FixtureCost(what, median(simulated) / median(real), "x", _ELECTION_TARGET)
+
+
+def _request_cost(folder: Path, effort: Effort) -> FixtureCost:
+    runs = _measured(folder, "writers", effort.times(_ROUNDS))
+    few_s, many_s = (median(run["request_s"] for run in runs if run["processes"] == n) for n in (3, 30))
+    what = f"CPU time per request: 30 processes relative to 3 ({1000 * few_s:.2f} ms)"
+    return FixtureCost(what, many_s / few_s, "x", _REQUEST_TARGET)
+
+
+def _memory_growth(folder: Path, effort: Effort) -> FixtureCost:
+    seeds = 1 + effort.times(_MEMORY_SEEDS - 1)
+    first, *_, last = (run["resident_kib"] for run in _measured(folder, "test_memory", seeds))
+    what = f"memory: seed {seeds} of the election relative to seed 1 ({first / 1024:.0f} MiB)"
+    return FixtureCost(what, last / first, "x", _MEMORY_TARGET)
+
+
+def _simulated(seeds: int) -> list[str]:
+    return ["--zookeeper", "simulated", "--zookeeper-seeds", str(seeds)]
+
+
+def _measured(folder: Path, tests: str, seeds: int) -> list[dict[str, float]]:
+    """Run these tests on simulated servers, and return what each of their runs has recorded."""
+    file = folder / "measured.jsonl"
+    file.unlink(missing_ok=True)
+    _pytest_s(folder, tests, *_simulated(seeds))
+    return [json.loads(line) for line in file.read_text(encoding="utf-8").splitlines()]
+
+
+def _pytest_s(folder: Path, tests: str, *options: str) -> float:
+    """Run the tests whose names contain ``tests``, and return the elapsed time of the whole command."""
+    environ = {**os.environ, "PYTHONPATH": str(TOP), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    command = [sys.executable, "-m", "pytest", "-p", "lab._testing.plugin", _TEST_FILE, "-k", tests, *options]
+    return run_command(f"pytest -k {tests} {' '.join(options)}", command, folder, environ).elapsed_s
