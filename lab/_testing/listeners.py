@@ -21,6 +21,10 @@ _MISTAKE = (
     "a state listener waits for its own client, which cannot answer until the listener returns: "
     "move that work into a function, and start it with client.handler.spawn"
 )
+_EXIT = (
+    "sys.exit in a state listener ends only the thread of the connection, so the program goes on and never "
+    "reconnects: call os._exit, or set a threading.Event for which the main thread waits"
+)
 
 
 class Listeners:
@@ -60,6 +64,10 @@ class Listeners:
             except Exception as error:
                 self._on_error(error)
                 client.logger.exception("Error in connection state listener")
+            except SystemExit:
+                if self._process is not None and "threading" in self._process.handlers:
+                    self._refuse(_EXIT)
+                raise
         self._thread = None
 
     def _change_state(self, change_state: Callable[[str], None], state: str) -> None:

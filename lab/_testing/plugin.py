@@ -135,8 +135,10 @@ def _run(item: pytest.Item) -> list[pytest.TestReport]:
     kind: servers.Kind = "simulated" if settings["simulated"] else servers.server_kind(item.config)
     servers.record_kind(item, kind)
     hosts = "" if kind == "simulated" else servers.real_hosts(item.config)
-    # With the marker, one failing seed is enough. A call of pytest.xfail speaks only for its own seed.
-    decisive = _Outcome.FAILED_AS_EXPECTED if item.get_closest_marker("xfail") else _Outcome.FAILED
+    # With the marker, one failing seed is enough, unless it expects a certain exception. A call of
+    # pytest.xfail speaks only for its own seed.
+    xfail = item.get_closest_marker("xfail")
+    decisive = _Outcome.FAILED_AS_EXPECTED if xfail and "raises" not in xfail.kwargs else _Outcome.FAILED
 
     duration_s = 0.0
     reports: list[pytest.TestReport] = []

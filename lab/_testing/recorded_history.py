@@ -116,4 +116,9 @@ def _verdict(history: History, model: str) -> Verdict:
         verdict = require_enough_successes(operations, held, _LEAST_SUCCESS_RATE)
         if verdict is not held:
             return Verdict("in doubt", f"among the {kind}s, {verdict.sentence}")
+    if model == "eventually convergent":  # it is a statement about every reader
+        reads = [operation for operation in history.operations if operation.op == "read"]
+        answered = {read.process for read in reads if read.outcome == "ok"}
+        if silent := sorted({read.process for read in reads} - answered):
+            return Verdict("in doubt", f"no read of {silent[0]} succeeded, so its value is unknown")
     return held

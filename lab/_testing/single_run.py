@@ -19,6 +19,7 @@ from app.trace.recording import build_trace, start_recording, stop_recording
 from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
 from lab._testing.fixture import ZooKeeperFixture
+from lab._testing.green_threads import join_threads
 from lab._testing.own_modules import is_users
 from lab._testing.process_threads import owner_of
 from lab._testing.root_znode import root_znode
@@ -30,6 +31,8 @@ from lab.simulated.environment import install_environment
 _SETTLING_S = 0.2
 # After the time limit, the test gets this long to clean up. A loop with a bare `except:` would never end.
 _GRACE_S = 15
+# Python waits for the threads that a test has not joined. We wait this long, because some never end.
+_LAST_THREADS_S = 5
 _MOST_WAITING_LINES = 10
 
 
@@ -126,6 +129,9 @@ class SingleRun:
         try:
             with self._time_limit():
                 yield
+            if not self._has_failed:
+                with eventlet.Timeout(_LAST_THREADS_S, False):
+                    join_threads()
             if seen != [client.last_zxid for client in clients]:
                 eventlet.sleep(_SETTLING_S)
         finally:

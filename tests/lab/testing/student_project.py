@@ -84,6 +84,31 @@ def test_expected_failure(zookeeper):
     assert zookeeper.seed != 2
 
 
+@pytest.mark.xfail(raises=KeyError)
+def test_unexpected_failure_in_a_later_seed(zookeeper):
+    raise KeyError if zookeeper.seed == 1 else ValueError
+
+
+def test_thread_that_is_not_joined(zookeeper):
+    threading.Timer(2, typo).start()
+
+
+def test_endless_thread(zookeeper):
+    threading.Thread(target=threading.Event().wait).start()
+
+
+def test_reader_without_an_answer(zookeeper):
+    def lost():
+        raise ConnectionLoss
+
+    history = zookeeper.history()
+    history.write("a", 1, lambda: None)
+    time.sleep(2)
+    history.read("a", lambda: 1)
+    history.read("b", lost)
+    history.check("eventually convergent")
+
+
 def test_stale_read(zookeeper):
     client = zookeeper.client("a")
     history = zookeeper.history()

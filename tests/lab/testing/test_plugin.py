@@ -58,6 +58,9 @@ def test_a_bug_outside_the_tests_own_thread_fails_the_test(failures, place):
         ("test_faults_without_a_client[stopped]", "had no client"),
         ("test_first_seed_gives_up[skip]", "--zookeeper-seed 3"),
         ("test_first_seed_gives_up[xfail]", "--zookeeper-seed 3"),
+        ("test_unexpected_failure_in_a_later_seed", "ValueError"),
+        ("test_thread_that_is_not_joined", "NameError"),
+        ("test_reader_without_an_answer", "no read of b succeeded"),
         ("test_exit", "without a result"),
     ],
 )
@@ -75,6 +78,7 @@ def test_a_failure_names_its_cause(failures, test, cause):
         "test_early_client",
         "test_thread_outlives_its_client",
         "test_faults_with_a_passing_client",
+        "test_endless_thread",
         "test_pickled_time",
         "test_late_import_of_urllib3",
     ],

@@ -8,7 +8,7 @@ from tests.lab.testing.student_folder import new_folder, run_pytest
 
 # <!-- created: test_all.py broken.py missing.py -->
 TESTS = """
-import random, threading, time
+import random, sys, threading, time
 from kazoo.client import KazooClient
 
 def connect():
@@ -72,6 +72,15 @@ def test_no_such_write(zookeeper):
 def test_borrowed_client(zookeeper):
     zookeeper.start(zookeeper.client().create, "/x").wait()
 
+def test_exit_in_a_listener(zookeeper):
+    def program():
+        connect().add_listener(sys.exit)
+        idle()
+
+    process = zookeeper.start(program)
+    time.sleep(1)
+    zookeeper.expire(*process.clients)
+
 def test_wait_for_a_paused_process(zookeeper):
     process = zookeeper.start(idle)
     time.sleep(1)
@@ -103,6 +112,7 @@ ONE_LINE = {
     "crash_after_the_end": "has ended with the status 0",
     "relative_path": "begins with /",
     "no_such_write": "wrote nothing below /jobs",
+    "exit_in_a_listener": "ends only the thread of the connection",
     "borrowed_client": "which it has not created",
 }
 OPTIONS = ("--zookeeper", "simulated", "--zookeeper-seeds", "2")
