@@ -46,7 +46,7 @@ class Failures:
     def refuse(self, message: str) -> NoReturn:
         """Fail the run, because the program does something that cannot work here."""
         self.final.append(NotImplementedError(message))
-        raise self.final[-1]
+        raise self.final[-1] from None
 
     def add(self, error: BaseException | None) -> None:
         """Note that ``error`` has ended a process, a thread, a watch or a listener."""

@@ -11,7 +11,7 @@ from app._project.folders import TOP
 _PACKAGES = ("app", "lab")
 _TOOLS = (
     *("eventlet", "kazoo", "contextlib", "threading", "__patched_module_", "__main__"),
-    *("lab._testing", "lab.simulated", "app.harness"),
+    *("lab._testing", "lab.simulated", "app.harness", "app.zookeeper.tracing"),
 )
 _PYTEST = ("_pytest", "pluggy")
 

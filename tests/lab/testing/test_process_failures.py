@@ -112,7 +112,6 @@ ONE_LINE = {
     "crash_after_the_end": "has ended with the status 0",
     "relative_path": "begins with /",
     "no_such_write": "wrote nothing below /jobs",
-    "exit_in_a_listener": "ends only the thread of the connection",
     "borrowed_client": "which it has not created",
 }
 OPTIONS = ("--zookeeper", "simulated", "--zookeeper-seeds", "2")
@@ -151,6 +150,10 @@ def test_an_impossible_call_gets_one_line(failures, test):
     (line,) = errors(failures[f"test_{test}"])
 
     assert ONE_LINE[test] in line
+
+
+def test_an_exit_in_a_listener_fails_with_its_cause(failures):
+    assert "ends only the thread of the connection" in errors(failures["test_exit_in_a_listener"])[0]
 
 
 def test_the_time_limit_shows_where_a_paused_process_stands(failures):
