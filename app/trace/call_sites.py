@@ -21,9 +21,10 @@ _LIBRARY_FILES = (
     "app/compat",
     "app/trace/",
     "app/zookeeper/",
-    "lab/_testing/failures",  # these three wrap a program's threads, listeners and requests
+    "lab/_testing/failures",  # these four wrap a program's threads, listeners and requests
     "lab/_testing/listeners",
     "lab/_testing/plain_clients",
+    "lab/_testing/process_threads",
     "lab/simulated/",
 )
 _HARNESS_FILES = (

@@ -18,6 +18,7 @@ from lab._testing import process_threads
 from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
 from lab._testing.faulty_client import FaultyClient
+from lab._testing.plain_clients import before_each_request
 from lab._testing.processes import Process, Program, find_program, process_name
 from lab._testing.recorded_history import Errors, RecordedHistory
 
@@ -233,9 +234,8 @@ class ZooKeeperFixture:
 
     def _keep_to_its_process(self, link: FaultyClient) -> None:
         """Refuse a client that a crash would not affect, and a request that nothing could answer."""
-        send = link.client._call
 
-        def send_from_own_process(request: Any, result: Any) -> Any:
+        def check_the_caller() -> None:
             caller = self._processes.get(process_threads.current())
             if caller is not link.process:
                 if caller is not None:
@@ -243,9 +243,8 @@ class ZooKeeperFixture:
                     self._failures.refuse(f"{problem}: create a client in the function that you start")
                 if link.is_stopped:
                     self._failures.refuse(f"{link.name} is not running: read with zookeeper.client()")
-            return send(request, result)
 
-        link.client._call = send_from_own_process
+        before_each_request(link.client, check_the_caller)
 
     def _link_of(self, client: KazooClient) -> FaultyClient:
         if id(client) not in self._faulty:

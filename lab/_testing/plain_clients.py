@@ -163,3 +163,14 @@ def _green_retry(retry: Any) -> Any:
     green = KazooRetry(**retry) if isinstance(retry, dict) else retry.copy()
     green.sleep_func = SequentialEventletHandler.sleep_func
     return green
+
+
+def before_each_request(client: Any, check: Callable[[], None]) -> None:
+    """Let ``client`` call ``check`` before it sends a request. The replay still shows the request."""
+    send = client._call
+
+    def check_and_send(request: Any, result: Any) -> Any:
+        check()
+        return send(request, result)
+
+    client._call = check_and_send

@@ -111,7 +111,8 @@ def tell_scenes(trace: Trace, wanted: Collection[str | int] | None = None) -> It
         witness = frozenset(act.verdict["witness"] if act.verdict else ())
         start = end = 0
         if wanted is None or act.key in wanted or act.number in wanted:
-            start = _start(act, witness, is_preparation=act is acts[0] and len(acts) > 1)
+            if len(acts) > 1 or _has_story(act):
+                start = _start(act, witness, is_preparation=act is acts[0] and len(acts) > 1)
             end = max(_end(act), start)
         state.apply_all(act.events[:start])
         material = Material(trace.header, act.events[start:end], exchanges, state, witness)
@@ -140,6 +141,11 @@ def _end(act: Act) -> int:
         ):
             end = index
     return len(act.events)
+
+
+def _has_story(act: Act) -> bool:
+    """Return whether operations or captions tell the preparation from the rest. A plain test has neither."""
+    return any(event["kind"] in ("invoke", "observe", "caption") for event in act.events)
 
 
 def _start(act: Act, witness: Collection[int], *, is_preparation: bool) -> int:
