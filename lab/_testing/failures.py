@@ -31,12 +31,14 @@ class Failures:
         unhandled: The exceptions that no code has received, oldest first. A call of a green thread's
             ``wait`` receives that thread's exception.
         threads: The green threads that are running, oldest first.
+        on_process_failure: Is called when an exception has ended the main thread of a process.
     """
 
     def __init__(self) -> None:
         self.final: list[BaseException] = []
         self.unhandled: list[BaseException] = []
         self.threads: dict[Any, None] = {}
+        self.on_process_failure: Callable[[], None] | None = None
         self._watch_green_threads()
         for module in (threading, green_threading):  # the latter is a copy, with globals of its own
             self._watch_threads(module.Thread.run.__globals__)
@@ -51,9 +53,11 @@ class Failures:
     def add(self, error: BaseException | None) -> None:
         """Note that ``error`` has ended a process, a thread, a watch or a listener."""
         if error is not None and error not in self.unhandled:
+            self.unhandled.append(error)
             if (process := process_threads.current()) is not None:
                 error.add_note(f"It was raised in the process {process.name}.")
-            self.unhandled.append(error)
+                if getcurrent() is process.main and self.on_process_failure:
+                    self.on_process_failure()
 
     def first(self, ignored: tuple[type[BaseException], ...] = ()) -> BaseException | None:
         """Return the likely cause of all other failures, if there is any.
@@ -65,9 +69,7 @@ class Failures:
             if not isinstance(error, ignored) and error not in self.final:
                 # DataWatch calls a function of two arguments while it handles a TypeError of its own.
                 error.__suppress_context__ |= isinstance(error.__context__, TypeError)
-                error.add_note(
-                    "This exception ended a thread, a watch or a listener, and no code handled it."
-                )
+                error.add_note("No code handled this exception, which arose outside the test's own thread.")
                 return next((each for each in self.final if isinstance(each, NotImplementedError)), error)
         return next(iter(self.final), None)
 

@@ -11,9 +11,9 @@ from app._project.folders import TOP
 _PACKAGES = ("app", "lab")
 _TOOLS = (
     *("eventlet", "kazoo", "contextlib", "threading", "__patched_module_", "__main__"),
-    *("lab._testing", "lab.simulated", "app.harness", "app.zookeeper.tracing"),
+    *("lab._testing", "lab.simulated", "app.demo.run_root", "app.harness", "app.zookeeper"),
 )
-_PYTEST = ("_pytest", "pluggy")
+_INSTALLED = {"site-packages", "dist-packages"}
 
 
 def hide_project() -> Callable[[], None]:
@@ -50,5 +50,7 @@ def hide_tool_frames() -> None:
 def is_users(frame: FrameType) -> bool:
     """Return whether ``frame`` runs the user's code. Call :func:`hide_tool_frames` first."""
     package = str(frame.f_globals.get("__name__")).partition(".")[0]
-    is_library = package in sys.stdlib_module_names or package in _PYTEST
+    is_library = package in sys.stdlib_module_names or not _INSTALLED.isdisjoint(
+        Path(frame.f_code.co_filename).parts
+    )
     return not is_library and "__tracebackhide__" not in frame.f_globals

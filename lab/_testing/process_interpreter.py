@@ -83,6 +83,7 @@ class Interpreter:
         self._pid = _FIRST_PID + len(_interpreters)
         self._signal_handlers: dict[int, Any] = {signal.SIGINT: signal.default_int_handler}
         self._own_packages: set[str] = set()
+        self._main_has_ended = eventlet.Event()
         _interpreters[threads] = self
 
         self._own(sys, argv=list(sys.argv), path=list(sys.path), excepthook=sys.__excepthook__)
@@ -117,8 +118,13 @@ class Interpreter:
         main: Any = threading.Thread(name="MainThread", daemon=False)
         main._ident = threading.get_ident()
         main._started.set()
-        main.is_alive = lambda: True
+        main.is_alive = lambda: not self._main_has_ended.ready()
+        main.join = self._main_has_ended.wait
         vars(threading)["_active"][main.ident] = vars(threading)["_main_thread"] = main
+
+    def end_main_thread(self) -> None:
+        """Let the other threads see that the program's last line has run."""
+        self._main_has_ended.send()
 
     def _own(self, holder: object, **values: Any) -> None:
         for name, value in values.items():

@@ -9,6 +9,7 @@ Nothing here costs any time until :func:`install` is called.
 # ruff: noqa: SLF001 (eventlet has no public hook for the start of a green thread)
 
 import gc
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import cache, partial
@@ -205,6 +206,14 @@ def _exchange(leaving: ProcessThreads | None, entering: ProcessThreads | None) -
             entering.values.exchange()
 
 
+def _on_switch(_: str, threads: tuple[Any, Any]) -> None:
+    leaving, entering = threads
+    _exchange(owner_of(leaving), owner_of(entering))
+    if asyncio := sys.modules.get("_asyncio"):  # it keeps one event loop for each thread of the system
+        leaving.running_loop = asyncio._get_running_loop()
+        asyncio._set_running_loop(getattr(entering, "running_loop", None))
+
+
 def _stop_listening(is_chosen: Callable[[Any], bool]) -> None:
     """End the waits of the chosen threads for sockets."""
     hub = hubs.get_hub()
@@ -278,7 +287,7 @@ def install() -> None:
     greenthread._spawn_n = spawn_own
     GreenSocket.__init__ = create_own_socket
     tpool.setup = partial(_call_as_the_test, tpool.setup)  # all processes share the pool
-    greenlet.settrace(lambda _, threads: _exchange(owner_of(threads[0]), owner_of(threads[1])))
+    greenlet.settrace(_on_switch)
 
 
 def _call_as_the_test(function: Callable[[], None]) -> None:

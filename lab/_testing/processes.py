@@ -183,6 +183,7 @@ class Process:
         """Run the program, and then do what Python does before it exits."""
         self._interpreter.become_main_thread()
         status = self._status_of(program)
+        self._interpreter.end_main_thread()
         self._status_of(join_threads)
         while self._interpreter.exit_functions:
             self._status_of(self._interpreter.exit_functions.pop())

@@ -38,7 +38,8 @@ if TYPE_CHECKING:
 # Options that concern only the user's own pytest process, including those of common plugins.
 _NEUTRAL_OPTIONS = {
     **dict.fromkeys(("usepdb", "trace", "lf", "stepwise", "pyargs"), False),
-    **dict.fromkeys(("numprocesses", "reruns", "timeout"), 0),
+    **dict.fromkeys(("numprocesses", "timeout"), 0),
+    "reruns": None,  # with any number, pytest-rerunfailures reports a failure only after the teardown
     "dist": "no",
     "log_file": os.devnull,
     "zookeeper": "simulated",

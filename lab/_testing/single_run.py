@@ -21,7 +21,7 @@ from lab._testing.failures import Failures
 from lab._testing.fixture import ZooKeeperFixture
 from lab._testing.green_threads import join_threads
 from lab._testing.own_modules import is_users
-from lab._testing.process_threads import owner_of
+from lab._testing.process_threads import belonging_to, owner_of
 from lab._testing.root_znode import root_znode
 from lab._testing.run_request import RunRequest
 from lab.simulated import clock
@@ -33,6 +33,8 @@ _SETTLING_S = 0.2
 _GRACE_S = 15
 # Python waits for the threads that a test has not joined. We wait this long, because some never end.
 _LAST_THREADS_S = 5
+# After an exception has ended a process, the test probably waits in vain. It gets this long to end by itself.
+_AFTER_PROCESS_FAILURE_S = 5
 _MOST_WAITING_LINES = 10
 
 
@@ -128,6 +130,7 @@ class SingleRun:
         seen = [client.last_zxid for client in clients]
         try:
             with self._time_limit():
+                self._failures.on_process_failure = None  # some exceptions are expected now
                 yield
             if not self._has_failed:
                 with eventlet.Timeout(_LAST_THREADS_S, False):
@@ -186,19 +189,29 @@ class SingleRun:
         if not self._has_failed and (failure := self._failures.first(ignored)) is not None:
             self.note_failure()
             vars(item).pop("_excinfo", None)  # the outcome of a unittest.TestCase, which pytest would prefer
-            raise failure
+            context = failure.__context__
+            try:
+                raise failure
+            finally:  # Python would report that it happened during the handling of its own consequence
+                failure.__context__ = context
 
     @contextmanager
     def _time_limit(self) -> Iterator[None]:
-        limit_s = self._request.limit_s
-        with clock.acting(None) if self._is_simulated else nullcontext():  # no sleep may hold these back
-            timers = [
-                eventlet.spawn_after(limit_s, self._interrupt, eventlet.getcurrent()),
-                eventlet.spawn_after(limit_s + _GRACE_S, self._give_up),
-            ]
+        test = eventlet.getcurrent()
+        timers: list[Any] = []
+
+        def set_limit(limit_s: float) -> None:
+            # No sleep and no pause may hold the timers back.
+            with belonging_to(None), clock.acting(None) if self._is_simulated else nullcontext():
+                timers.append(eventlet.spawn_after(limit_s, self._interrupt, test))
+                timers.append(eventlet.spawn_after(limit_s + _GRACE_S, self._give_up))
+
+        set_limit(self._request.limit_s)
+        self._failures.on_process_failure = lambda: set_limit(_AFTER_PROCESS_FAILURE_S)
         try:
             yield
         finally:
+            self._failures.on_process_failure = None
             for timer in timers:
                 timer.cancel()
 

@@ -35,6 +35,14 @@ threading.Thread(target=time.sleep, args=[5], name=sys.argv[1], daemon=True).sta
 time.sleep(0.1)
 print([each.name for each in threading.enumerate()], threading.current_thread() is threading.main_thread())
 """,
+    "main_thread_ends": """
+def report():
+    print(threading.main_thread().is_alive())
+    threading.main_thread().join()
+    print(threading.main_thread().is_alive())
+threading.Thread(target=report).start()
+time.sleep(0.5)
+""",
     "own_logging": """
 logging.basicConfig(level="INFO" if sys.argv[1] == "one" else "ERROR", format=sys.argv[1] + " %(message)s")
 time.sleep(0.1)

@@ -31,6 +31,15 @@ def test_exception(zookeeper):
 def test_exception_in_a_thread(zookeeper):
     zookeeper.start(lambda: threading.Timer(1, lambda: 1 / 0).start()).wait()
 
+def test_wait_for_a_failed_process(zookeeper):
+    def count():
+        for second in range(30):
+            print("has waited", second)
+            time.sleep(1)
+
+    zookeeper.start(lambda: 1 / 0)
+    zookeeper.start(count).wait()
+
 def test_syntax_error(zookeeper, tmp_path):
     (tmp_path / "broken.py").write_text("print(")
     zookeeper.start(tmp_path / "broken.py").wait()
@@ -152,6 +161,14 @@ def test_an_impossible_call_gets_one_line(failures, test):
     assert ONE_LINE[test] in line
 
 
+def test_a_test_does_not_wait_long_for_a_process_that_has_failed(failures):
+    (error, *_) = errors(failures["test_wait_for_a_failed_process"])
+
+    assert error.startswith("ZeroDivisionError")
+    assert "has waited 0" in failures["test_wait_for_a_failed_process"]
+    assert "has waited 10" not in failures["test_wait_for_a_failed_process"]
+
+
 def test_an_exit_in_a_listener_fails_with_its_cause(failures):
     assert "ends only the thread of the connection" in errors(failures["test_exit_in_a_listener"])[0]
 
@@ -170,14 +187,25 @@ def test_the_report_has_the_output_of_each_process(failures):
     assert sections == [("writer a (crashed)", "a"), ("writer b (running)", "b")]
 
 
+def test_the_report_is_the_same_with_pytest_rerunfailures(folder, failures):
+    pytest.importorskip("pytest_rerunfailures")
+
+    again = run_pytest(folder, "test_all.py::test_story", *OPTIONS, "-p", "pytest_rerunfailures")
+
+    assert again["test_story"] == failures["test_story"]
+
+
 def test_a_seed_repeats_the_output_exactly(folder, failures):
     again = run_pytest(folder, "test_all.py::test_story", "--zookeeper=simulated", "--zookeeper-seed=1")
 
     assert again["test_story"] == failures["test_story"]
 
 
-@pytest.mark.parametrize("event", ["writer a crashes", "writer b is paused", "writer b continues"])
-def test_the_replay_shows_crashes_and_pauses(folder, failures, event):
+@pytest.mark.parametrize(
+    "event",
+    ["item-0000000000 now", "writer a crashes", "writer b is paused", "writer b continues"],
+)
+def test_the_replay_shows_requests_crashes_and_pauses(folder, failures, event):
     replay = re.search("Replay: (.*)", failures["test_story"])[1]
 
     assert event in (folder / replay).read_text(encoding="utf-8")

@@ -28,6 +28,18 @@ import process_scenarios as scenarios
 def test(zookeeper, name):
     assert getattr(scenarios, name)(zookeeper) == scenarios.SCENARIOS[name]
 """
+ASYNCIO_TEST = """
+import asyncio, time
+
+def program():
+    asyncio.run(asyncio.sleep(1))
+
+def test(zookeeper):
+    first, second = zookeeper.start(program), zookeeper.start(program)
+    time.sleep(0.1)
+    first.crash()
+    assert [second.wait(), zookeeper.start(program).wait()] == [0, 0]
+"""
 SCRIPT_TESTS = """
 import json, pathlib, pytest
 
@@ -107,6 +119,13 @@ def test_a_scenario_ends_as_expected_with_real_processes(folder, hosts, name):
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_scenario_ends_in_the_same_way_under_the_fixture(failures_of, name):
     assert failures_of("test_scenarios.py")[f"test[{name}]"] is None
+
+
+@pytest.mark.slow
+def test_each_process_has_its_own_event_loop_of_asyncio(folder, hosts):
+    (folder / "test_asyncio.py").write_text(ASYNCIO_TEST)
+
+    assert run_pytest(folder, "test_asyncio.py", ZK_HOSTS=hosts) == {"test": None}
 
 
 @pytest.mark.parametrize("name", SCRIPTS)
