@@ -101,7 +101,7 @@ class ZooKeeperFixture:
             for link in self._faulty.values():
                 self._keep_to_its_process(link)
         name = process_name(found, arguments, [each._name for each in self._processes.values()])
-        process = Process(name, self._blocking, self._failures, self._recorder)
+        process = Process(name, self.seed, self._blocking, self._failures, self._recorder)
         self._processes[process._threads] = process
         process._start(found, arguments)
         return process

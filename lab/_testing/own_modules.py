@@ -47,10 +47,13 @@ def hide_tool_frames() -> None:
             vars(module)["__tracebackhide__"] = True
 
 
+def is_installed(path: str) -> bool:
+    """Return whether the file or folder ``path`` belongs to an installed package."""
+    return not _INSTALLED.isdisjoint(Path(path).parts)
+
+
 def is_users(frame: FrameType) -> bool:
     """Return whether ``frame`` runs the user's code. Call :func:`hide_tool_frames` first."""
     package = str(frame.f_globals.get("__name__")).partition(".")[0]
-    is_library = package in sys.stdlib_module_names or not _INSTALLED.isdisjoint(
-        Path(frame.f_code.co_filename).parts
-    )
+    is_library = package in sys.stdlib_module_names or is_installed(frame.f_code.co_filename)
     return not is_library and "__tracebackhide__" not in frame.f_globals

@@ -1,10 +1,11 @@
 """This module gives each process the parts of a Python interpreter that a program takes for its own.
 
-These are the arguments, the standard streams, the modules beside the script, the threads, the settings of
+These are the arguments, the standard streams, the user's own modules, the threads, the settings of
 ``logging``, and the functions that concern the whole process, such as ``os._exit``.
 """
 # ruff: noqa: SLF001 (the standard library keeps the state of a process in private names)
 
+import _thread
 import atexit
 import io
 import logging
@@ -27,6 +28,7 @@ from eventlet import patcher
 
 from app._project.folders import TOP
 from lab._testing.blocking_calls import BlockingCalls
+from lab._testing.own_modules import is_installed
 from lab._testing.process_threads import ProcessThreads, current
 
 KILLED = -9
@@ -183,8 +185,19 @@ def _packages_in(folder: Path) -> set[str]:
 
 def _note_import(name: str, *_: object) -> None:
     interpreter = _interpreters.get(current())
-    if interpreter and name.partition(".")[0] in interpreter._own_packages:
+    if interpreter is None or not interpreter.globals:  # a function shares all modules with the test
+        return
+    if "." not in name and _is_users_module(name):
+        interpreter._own_packages.add(name)
+    if name.partition(".")[0] in interpreter._own_packages:
         interpreter._values.detach(sys.modules, name)
+
+
+def _is_users_module(name: str) -> bool:
+    """Return whether ``sys.path`` leads to a module or a package of this name that is not a library."""
+    found = None if name in sys.stdlib_module_names else PathFinder.find_spec(name)
+    places = [*(found.submodule_search_locations or [str(found.origin)])] if found else []
+    return bool(places) and not any(map(is_installed, places))
 
 
 @cache
@@ -227,6 +240,7 @@ def _install() -> None:
     replace(signal, "getsignal", Interpreter._getsignal_call)
     replace(signal, "pause", Interpreter._pause_call)
     replace(signal, "raise_signal", Interpreter._raise_signal_call)
+    replace(_thread, "interrupt_main", Interpreter._refuse_signal_call)
     replace(signal, "alarm", Interpreter._refuse_signal_call)
     replace(signal, "setitimer", Interpreter._refuse_signal_call)
     sys.meta_path.insert(0, SimpleNamespace(find_spec=_note_import))

@@ -92,10 +92,10 @@ class ProcessThreads:
         self._hold()
         gc.freeze()  # the collector would run the finalizers of its garbage
 
-    def resume(self) -> None:
-        """End a pause."""
+    def resume(self, timer_delay_s: float) -> None:
+        """End a pause. The timers that came due during it fire after ``timer_delay_s``."""
         self.is_paused = False
-        self._release()
+        self._release(timer_delay_s)
 
     def end(self) -> None:
         """Hold the process for ever, and close its sockets."""
@@ -142,14 +142,16 @@ class ProcessThreads:
         for connection in self.connections:
             connection.hold()
 
-    def _release(self) -> None:
-        """Let the threads run before the connections, so that a program acts before it learns any news."""
+    def _release(self, timer_delay_s: float = 0) -> None:
+        """Let the process run. Without a delay, the program acts before its connections learn any news."""
         # A thread that was woken cancels the timeout of its wait, so it comes before the timers.
-        calls: list[Any] = [partial(thread.switch, _GO_ON) for thread in self._woken]
-        calls += [*self._due, *(connection.resume for connection in self.connections)]
+        calls: list[tuple[float, Any]] = [(0, partial(thread.switch, _GO_ON)) for thread in self._woken]
+        calls += [(timer_delay_s, fire) for fire in self._due]
+        calls += [(0, connection.resume) for connection in self.connections]
         self._woken, self._due = [], []
-        for call in calls:
-            hubs.get_hub().schedule_call_global(0, call)
+        with belonging_to(None):
+            for delay_s, call in calls:
+                hubs.get_hub().schedule_call_global(delay_s, call)
 
 
 class _Timer:

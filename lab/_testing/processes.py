@@ -3,6 +3,7 @@
 import inspect
 import io
 import os
+import random
 import sys
 import traceback
 from collections.abc import Callable, Sequence
@@ -24,6 +25,8 @@ from lab._testing.green_threads import join_threads
 from lab._testing.process_interpreter import KILLED, Interpreter
 
 Program = str | os.PathLike[str] | Callable[..., Any]
+# After SIGCONT, the program and kazoo's threads race. A seed chooses one of these delays for the program.
+_WAKING_DELAYS_S = (0, 0, 0.001, 0.01)
 _LONGEST_NAME = 24
 _MOST_REPORTED_LINES = 40
 
@@ -35,11 +38,14 @@ class Process:
         clients: The kazoo clients that the process has created, oldest first.
     """
 
-    def __init__(self, name: str, blocking: BlockingCalls, failures: Failures, recorder: Recorder) -> None:
+    def __init__(
+        self, name: str, seed: int, blocking: BlockingCalls, failures: Failures, recorder: Recorder
+    ) -> None:
         process_threads.install()
         blocking.has_processes = True
         self.clients: list[KazooClient] = []
         self._name = name
+        self._choose = random.Random(f"{name} {seed}")
         self._failures = failures
         self._recorder = recorder
         self._threads = process_threads.ProcessThreads(name)
@@ -80,7 +86,7 @@ class Process:
         self._require_alive("resume")
         if not self._threads.is_paused:
             pytest.fail(f"{self._name} cannot resume, because it is not paused{self._waiting_for_write()}")
-        self._threads.resume()
+        self._threads.resume(self._choose.choice(_WAKING_DELAYS_S))
         self._record("resume")
         for event, name in self._unrecorded:
             self._recorder.fault(event, name)

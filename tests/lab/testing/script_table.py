@@ -1,6 +1,7 @@
 """Scripts that use a part of their process, for test_processes_like_real_ones.py. None needs a server.
 
-Two copies of each run at once, with the arguments "one" and "two". HELPER is a module beside them.
+Two copies of each run at once, with the arguments "one" and "two". HELPER is the text of two modules: helper
+beside them, and store in the sibling folder common.
 """
 
 HELPER = "names = []\n"
@@ -17,6 +18,13 @@ def work():
     time.sleep(0.1)
     print(names)
 threading.Timer(0.1, work).start()
+""",
+    "module_in_another_folder": """
+sys.path.append(os.path.join(os.path.dirname(__file__), "../common"))
+import store
+store.names.append(sys.argv[1])
+time.sleep(0.1)
+print(store.names)
 """,
     "exit_number": "sys.exit(3)",
     "exit_text": "sys.exit('no such role')",

@@ -9,7 +9,10 @@ from tests.lab.testing.student_folder import new_folder, run_pytest
 # <!-- created: test_all.py broken.py missing.py -->
 TESTS = """
 import random, sys, threading, time
+from contextlib import suppress
+import pytest
 from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 
 def connect():
     client = KazooClient(timeout=4)
@@ -96,6 +99,21 @@ def test_wait_for_a_paused_process(zookeeper):
     process.pause()
     process.wait()
 
+@pytest.mark.parametrize("handled", [ConnectionLoss, SessionExpiredError])
+def test_call_after_a_long_pause(zookeeper, handled):
+    def program():
+        client = connect()
+        time.sleep(2)
+        with suppress(handled):
+            client.exists("/")
+
+    process = zookeeper.start(program)
+    time.sleep(1)
+    process.pause()
+    time.sleep(10)
+    process.resume()
+    process.wait()
+
 def test_story(zookeeper):
     a, b = zookeeper.start(writer, "a"), zookeeper.start(writer, "b")
     time.sleep(0.2)
@@ -171,6 +189,18 @@ def test_a_test_does_not_wait_long_for_a_process_that_has_failed(failures):
 
 def test_an_exit_in_a_listener_fails_with_its_cause(failures):
     assert "ends only the thread of the connection" in errors(failures["test_exit_in_a_listener"])[0]
+
+
+@pytest.mark.parametrize(
+    ("handled", "raised"),
+    [("ConnectionLoss", "SessionExpiredError"), ("SessionExpiredError", "ConnectionLoss")],
+)
+def test_the_seeds_try_both_errors_that_a_call_can_get_after_a_long_pause(folder, handled, raised):
+    test = f"test_call_after_a_long_pause[{handled}]"
+
+    failure = run_pytest(folder, f"test_all.py::{test}", "--zookeeper=simulated")[test]
+
+    assert raised in errors(failure)[0]
 
 
 def test_the_time_limit_shows_where_a_paused_process_stands(failures):

@@ -69,6 +69,8 @@ def script_tests(folder):
     """Run the scripts with Python, and return a test file that expects the same from the fixture."""
     (folder / "scripts").mkdir()
     (folder / "scripts/helper.py").write_text(HELPER)
+    (folder / "common").mkdir()
+    (folder / "common/store.py").write_text(HELPER)
     real = {}
     with RealSystem(folder) as system:
         for name, text in SCRIPTS.items():
