@@ -194,9 +194,18 @@ def tasks_of(submission: Submission, assignments: Sequence[str]) -> list[Task]:
             return [Task(submission.label, "-", problem=problem, needs_review=True)]
     if tasks:
         return [tasks[name] for name in assignments if name in tasks]
+    return [_task_without_solution(submission, assignments)]
+
+
+def _task_without_solution(submission: Submission, assignments: Sequence[str]) -> Task:
+    paths = [path for files in submission.attempts for path in files]
+    texts = [path.name for path in paths if path.suffix.lower() == ".txt"]
+    if texts and not any(path.suffix == ".py" for path in paths):
+        problem = printable(f'"{texts[-1]}" {_NOT_PYTHON.reason}')
+        return Task(submission.label, "-", problem=problem, needs_review=True)
     expected = " or ".join(f"{name}.py" for name in assignments)
     present = listed(path.name for path in submission.attempts[-1]) or "nothing"
-    return [Task(submission.label, "-", problem=f"no solution: expected {expected}, but found {present}")]
+    return Task(submission.label, "-", problem=f"no solution: expected {expected}, but found {present}")
 
 
 def listed(names: Iterable[str]) -> str:

@@ -191,6 +191,11 @@ def test_code_in_another_format_gets_no_grade(plan_of, starter, name):
     assert task.needs_review
 
 
+def test_a_lone_text_file_of_any_name_gets_no_grade(plan_of):
+    (task,) = plan_of({ONE + "solution.txt": WORK}).tasks
+    assert task.needs_review
+
+
 def test_all_inner_archives_share_one_budget(plan_of, monkeypatch):
     monkeypatch.setattr(archive, "MAX_CLASS_BYTES", 3000)
     inner = zipped({"quorum.py": "x" * 1000})
