@@ -79,7 +79,13 @@ def _demo_rows(parser: argparse.ArgumentParser) -> list[str]:
     for name, action in options.items():
         demos = [f"`{demo}`" for demo in DEMOS if name in offered[demo]]
         if name not in {own.dest for own in actions(parser)}:
-            rows.append(_row(action, "" if len(demos) == len(DEMOS) else f"Only for {' and '.join(demos)}."))
+            notes = [] if len(demos) == len(DEMOS) else [f"Only for {' and '.join(demos)}."]
+            notes += [
+                f"The default for `{demo}` is {own[name].default}."
+                for demo, own in offered.items()
+                if name in own and own[name].default != action.default
+            ]
+            rows.append(_row(action, " ".join(notes)))
     return rows
 
 
