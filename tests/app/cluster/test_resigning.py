@@ -1,12 +1,14 @@
 """These tests check how a candidate whose disk fails leaves its role to the candidates behind it."""
 
 import errno
+from itertools import chain, repeat
 from unittest.mock import Mock
 
 import eventlet
 import pytest
 
 from app.cluster.election import Candidate, holder, sorted_seats
+from app.errors import PayloadUnavailable
 from app.zookeeper import paths
 from tests.conftest import eventually, listed
 
@@ -82,10 +84,10 @@ def test_a_candidate_that_cannot_store_the_copies_lets_the_next_one_pass(cast):
 
 def test_a_candidate_keeps_its_place_after_two_disk_errors(cast):
     candidate(cast, "a")
-    _, roles = candidate(cast, "b", join=FULL)
+    _, roles = candidate(cast, "b", join=PayloadUnavailable("not before c is waiting"))
     candidate(cast, "c")
-    eventually(lambda: roles.join.call_count == 2)
-    roles.join.side_effect = None
+    eventlet.sleep(1)
+    roles.join.side_effect = chain([FULL, FULL], repeat(None))
     eventually(lambda: roles.back_up.called)
 
 
@@ -100,6 +102,7 @@ def test_a_candidate_with_a_failing_disk_keeps_its_seat_if_no_other_is_waiting(c
 def test_a_failing_disk_on_another_machine_does_not_displace_a_healthy_backup(cast):
     candidate(cast, "a", "node-1")
     candidate(cast, "b", "node-2", join=FULL)
-    _, roles = candidate(cast, "c", "node-1")
+    # Copying takes time, so "b" has a new seat before "c" can be recorded.
+    _, roles = candidate(cast, "c", "node-1", join=lambda _: eventlet.sleep(1))
     eventually(lambda: roles.back_up.called)
     assert queue(cast) == ["a", "c", "b"]
