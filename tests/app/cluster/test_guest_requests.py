@@ -1,4 +1,4 @@
-"""These tests check that a guest executes a demo's request at most once, and what it replies."""
+"""These tests check that a guest executes a demo's request at most once, its replies and its limits."""
 
 import errno
 from unittest.mock import Mock
@@ -9,12 +9,15 @@ from eventlet.event import Event
 from kazoo.exceptions import ConnectionLoss
 
 from app.cluster import demo_guest_role, demo_guests
-from app.cluster.demo_guest_role import GuestRole
-from app.cluster.demo_guests import Guest
-from app.cluster.demo_messages import Reply, Report, Request, RoleAssignment
-from app.errors import Unreachable
+from app.cluster.demo_guest_role import LOG_BATCH_SIZE, GuestRole
+from app.cluster.demo_guests import Guest, Guests
+from app.cluster.demo_messages import LogEntry, Reply, Report, Request, RoleAssignment
+from app.cluster.role_changes import Member
+from app.consistency.engine.fencing import Epoch
+from app.errors import InDoubt, Refused, Unreachable
 from app.zookeeper import client as zk, paths
 from tests.conftest import eventually
+from tests.protocol_fixtures import NEVER_S
 
 pytestmark = pytest.mark.servers("simulated")
 
@@ -35,6 +38,7 @@ class Mailbox:
         self.client = place.client()
         self.guest_client = place.client()
         self.answer = Mock(return_value=Reply())
+        monkeypatch.setattr(demo_guests, "OWNERLESS_S", NEVER_S)  # its recheck would hide a missed wake-up
         role = Mock(answer=self.answer, log=[], state=dict)
         monkeypatch.setattr(demo_guests, "GuestRole", Mock(return_value=role))
         report = ROOT + paths.guest_report("worker")
@@ -169,3 +173,80 @@ def test_a_failed_start_closes_the_actors_link(role, actor):
     with pytest.raises(Unreachable):
         role.answer(START)
     assert actor.close.called
+
+
+# --- limits ---------------------------------------------------------------------------------------------
+
+
+def send_hanging(mailbox, count):
+    """Send requests that never end, and give the guest time to start them."""
+    mailbox.answer.side_effect = lambda request: Event().wait() if request.do == "submit" else Reply()
+    for _ in range(count):
+        mailbox.send()
+    eventlet.sleep(1)
+
+
+def log_entries(count):
+    return [LogEntry(at_ns=number) for number in range(count)]
+
+
+def test_a_guest_runs_a_limited_number_of_requests_at_once(mailbox):
+    send_hanging(mailbox, demo_guests._MAX_CONCURRENT_REQUESTS + 1)
+    assert mailbox.answer.call_count == demo_guests._MAX_CONCURRENT_REQUESTS
+
+
+def test_a_command_does_not_wait_behind_the_requests_of_64_clients(mailbox):
+    send_hanging(mailbox, 64)
+    assert mailbox.ask(do="heal").error is None
+
+
+def test_a_report_carries_only_the_end_of_a_long_log(mailbox):
+    mailbox.guest._role.log = log = log_entries(5 + demo_guests._TAIL)
+    report = mailbox.ask().report
+    assert (report.first, list(report.log)) == (5, log[5:])
+
+
+def test_a_report_that_exceeds_a_znode_is_refused_before_it_is_sent(mailbox):
+    """Sending it would break the worker's main connection."""
+    mailbox.guest._role.state = lambda: {"rejected": "x" * zk.MAX_ZNODE_BYTES}
+    with pytest.raises(Refused):
+        mailbox.guest._report_bytes()
+
+
+def test_a_shutdown_does_not_wait_for_a_guest_that_hangs(client, place, tmp_path):
+    guests = Guests(client, "worker", place.hosts, tmp_path)
+    guests._guests["a-run"] = Mock(stop=Event().wait)
+    stopping = eventlet.spawn(guests.stop)
+    eventually(lambda: stopping.dead)
+
+
+def test_a_long_log_is_returned_in_batches(role):
+    role.log = log_entries(2 * LOG_BATCH_SIZE)
+    reply = role.answer(Request(incarnation="", do="log", since=1))
+    assert list(reply.log) == role.log[1 : 1 + LOG_BATCH_SIZE]
+
+
+def test_each_part_of_a_long_trace_fits_into_a_znode(role, monkeypatch):
+    monkeypatch.setattr(demo_guest_role, "export_events", lambda _: bytes(2 * zk.MAX_ZNODE_BYTES))
+    role.answer(Request(incarnation="", do="record"))
+    reply = role.answer(Request(incarnation="", do="trace"))
+    assert reply.payload
+    assert len(reply.to_bytes()) <= zk.MAX_ZNODE_BYTES
+
+
+def test_a_guest_records_a_limited_number_of_trace_events(role):
+    role.answer(Request(incarnation="", do="record"))
+    assert role._tracer.max_events == demo_guest_role._MAX_TRACE_EVENTS
+
+
+def test_only_the_recent_primaries_of_a_member_accept_requests(role, actor):
+    actor.roles = [member := Mock(spec=Member, backup=None)]
+    role.answer(START)
+    reads = []
+    for number in range(demo_guest_role._MAX_PRIMARIES + 1):
+        member.primary = Mock(epoch=Epoch(number), read=Mock(return_value=b"a payload"))
+        reads.append(Request(incarnation="", do="read", primary=role.state()["leads"].id))
+
+    assert role.answer(reads[1]).payload == b"a payload"
+    with pytest.raises(InDoubt):
+        role.answer(reads[0])
