@@ -11,6 +11,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 from eventlet.event import Event
+from kazoo.exceptions import NoNodeError
 
 from app import jobs
 from app.consistency.engine.disk import sha256
@@ -180,10 +181,11 @@ class JobCast:
 
     # -- workers --
 
-    def start_worker(self):
+    def start_worker(self, client=None):
         """Start and return a worker that regards every task as its own share."""
-        create = partial(TaskWorker, self.client, "worker", self.shared, InProcess(), lambda: (0, 1))
-        return self._cast.place.started(TaskWorkers(self.client, create, Mock(), Mock()))
+        client = client or self.client
+        create = partial(TaskWorker, client, "worker", self.shared, InProcess(), lambda: (0, 1))
+        return self._cast.place.started(TaskWorkers(client, create, Mock(), Mock()))
 
     def claims(self, name):
         """Return the operations with which a test acts as the worker ``name``."""
@@ -205,6 +207,19 @@ class JobCast:
         resume = Event()
         self.code.faults[step].append(resume.wait)
         return resume
+
+    def hide_until_sync(self, hidden):
+        """Make a znode seem to be missing until the client's next sync, as on a server that lags."""
+        get, sync = self.client.get_async, Mock(wraps=self.client.sync_async)
+
+        def lag(path, **options):
+            if path == hidden and not sync.called:
+                missing = self.client.handler.async_result()
+                missing.set_exception(NoNodeError())
+                return missing
+            return get(path, **options)
+
+        self.client.get_async, self.client.sync_async = lag, sync
 
     def wait_for(self, step):
         """Wait until a step has begun."""

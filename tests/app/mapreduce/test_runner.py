@@ -9,9 +9,10 @@ from kazoo.exceptions import ConnectionLoss
 
 from app import jobs
 from app.jobs.job import Unusable
+from app.mapreduce.master import task_queue
 from app.mapreduce.records import Result
 from app.mapreduce.task_retries import MAX_ERRORS
-from app.zookeeper import paths
+from app.zookeeper import client as zk, paths
 from tests.app.consistency.pair_cast import when_sent
 from tests.app.mapreduce.job_cast import JOB_ID, MANIFEST, OUTPUT
 from tests.conftest import eventually
@@ -49,6 +50,18 @@ def test_the_output_is_synced_before_the_result_refers_to_it(job, syncs):
         job.result()
 
     assert durable == [True]
+
+
+def test_the_output_is_linked_in_kept_before_the_result_refers_to_it(job):
+    (kept := job.shared.folder / "kept").mkdir()
+    linked = []
+
+    with when_sent(job.client, paths.result(JOB_ID), lambda: linked.extend(kept.iterdir())):
+        job.upload()
+        job.start_worker()
+        result = job.result()
+
+    assert linked == [kept / result.file]
 
 
 def test_a_deposed_master_cannot_store_a_result(job):
@@ -175,6 +188,17 @@ def test_a_change_of_membership_ends_the_wait_of_a_job(job, monkeypatch):
     assert job.output() == OUTPUT
 
 
+def test_a_waiting_job_is_not_taken_as_cancelled_because_a_lagging_server_lacks_its_record(job):
+    def lag_and_fail():
+        job.hide_until_sync(paths.job(JOB_ID))
+        raise DISK_FULL
+
+    job.code.faults["finish"].append(lag_and_fail)
+    job.upload()
+    job.start_worker()
+    assert eventually(lambda: job.progress.result).state == "done"
+
+
 def test_a_job_that_rejects_its_input_fails_without_a_retry(job):
     job.fail("split", Unusable("no letters"))
     job.commit_upload()
@@ -211,6 +235,37 @@ def test_a_job_is_cleaned_up_although_a_worker_still_holds_a_task(job):
     resume.send()
     job.result()
     assert leftovers(job) == []
+
+
+def run_102_tasks(job):
+    job.chunk_size = 1
+    job.upload(b"a" * 51)
+    job.start_worker()
+    assert job.result().tasks == 102
+
+
+@pytest.mark.parametrize("batch", [17, 20], ids=["full batches", "a partial batch"])
+def test_many_tasks_are_deleted_before_the_transaction_that_retires_their_job(job, monkeypatch, batch):
+    """The transaction would grow with the job, until it exceeded the limit on a request."""
+    retire, left = job.resources.history.retire, []
+
+    def look_and_retire(*arguments):
+        left.extend(job.znodes())
+        return retire(*arguments)
+
+    monkeypatch.setattr(task_queue, "_WINDOW", batch)
+    monkeypatch.setattr(job.resources.history, "retire", look_and_retire)
+    run_102_tasks(job)
+    assert paths.job(JOB_ID) in left
+    assert paths.phase(JOB_ID, "lower") not in left
+
+
+def test_many_tasks_are_deleted_in_batches_of_a_limited_size(job, monkeypatch):
+    monkeypatch.setattr(task_queue, "_WINDOW", 20)
+    monkeypatch.setattr(zk, "delete_all", delete_all := Mock(wraps=zk.delete_all))
+    run_102_tasks(job)
+    batches = [call.args[1] for call in delete_all.call_args_list]
+    assert max(sum(path.endswith("/done") for path in batch) for batch in batches) == 20
 
 
 def test_the_output_of_a_failed_attempt_is_removed(job, monkeypatch):
