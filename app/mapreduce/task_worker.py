@@ -222,7 +222,7 @@ class TaskWorker:
     ) -> None:
         """Run tasks from ``order``. ``chances[0]`` is the number of failed claims left to all threads."""
         for index in order:
-            if self._reconciler.woken or not chances[0]:
+            if self._reconciler.woken or chances[0] <= 0:  # concurrent failures can take it below 0
                 return
             try:
                 busy = (offer.phase, index) in self._running_tasks

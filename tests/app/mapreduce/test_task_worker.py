@@ -9,14 +9,15 @@ import pytest
 
 from app.jobs.calls import ComputedValue
 from app.jobs.checksummed_files import ByteSlice
+from app.mapreduce.claims import MAX_MISSES, Claims
 from app.mapreduce.job_process import InProcess
 from app.mapreduce.records import Attempt, Done, Offer, Plan
 from app.mapreduce.reduced_value import ReducedValue
 from app.mapreduce.task_retries import MAX_CLAIMS, MAX_ERRORS
-from app.mapreduce.task_worker import TaskWorker
+from app.mapreduce.task_worker import _CONCURRENT_TASKS, TaskWorker
 from app.zookeeper import client as zk, paths
 from tests.app.mapreduce.job_cast import JOB_ID, TEXT
-from tests.conftest import eventually
+from tests.conftest import STEADY_SESSION_S, eventually
 
 pytestmark = pytest.mark.servers("simulated")
 
@@ -125,12 +126,66 @@ def test_a_worker_continues_as_soon_as_an_unreadable_plan_is_repaired(job, offer
     eventually(lambda: job.code.calls["lower"], timeout_s=5)  # virtual time, before the periodic recheck
 
 
+@pytest.mark.parametrize("record", [paths.job(JOB_ID), PLAN], ids=["manifest", "plan"])
+def test_a_worker_finds_a_record_that_a_lagging_server_shows_only_after_a_sync(job, offer, record):
+    job.hide_until_sync(record)
+    job.start_worker()
+    eventually(lambda: job.code.calls["lower"])
+
+
+def test_a_worker_tries_the_tasks_of_a_known_offer_again_after_a_reconnect(job, offer, place, link):
+    job.client.create(LOCK, ephemeral=True)
+    client = place.client(link, STEADY_SESSION_S)
+    job.start_worker(client)
+    assert_is_not_claimed(job)
+    link.down()
+    eventually(lambda: not client.connected)
+    job.client.delete(LOCK)
+
+    link.heal()
+
+    assert result_of(job) == b"abcd,"
+
+
 def test_a_worker_stops_working_on_a_job_that_has_left_the_board(job, offer):
     workers = job.start_worker()
     outcome_of(job)
     assert workers.active_jobs == [JOB_ID]
     job.client.delete(BOARD)
     eventually(lambda: not workers.active_jobs)
+
+
+# --- failed claims --------------------------------------------------------------------------------------
+
+SHARE = 3 * MAX_MISSES
+
+
+@pytest.fixture
+def tried(job, place, monkeypatch):
+    """Return the tasks that one of two workers tries to claim, in order, if every claim fails."""
+    indices = []
+
+    def miss(_claims, _phase, index, **_):
+        indices.append(index)
+        eventlet.sleep(0.01)  # a round trip, during which the worker's other thread claims too
+
+    monkeypatch.setattr(Claims, "claim", miss)
+    job.chunk_size = 1
+    job.upload(b"a" * 2 * SHARE)
+    eventually(lambda: job.record(Offer, BOARD))
+    job.master.stop()
+    start_other_worker(job, place, share=(0, 2))
+    eventlet.sleep(10)
+    return indices
+
+
+def test_a_worker_tries_its_own_share_however_many_claims_fail(tried):
+    assert tried[:SHARE] in ([*range(SHARE)], [*range(SHARE, 2 * SHARE)])
+
+
+def test_a_worker_stops_helping_after_a_few_failed_claims(tried):
+    """The claims that are under way at the last permitted failure still take place."""
+    assert MAX_MISSES <= len(tried[SHARE:]) < MAX_MISSES + _CONCURRENT_TASKS
 
 
 # --- recreated offers -----------------------------------------------------------------------------------
