@@ -4,6 +4,8 @@ A finished job moves out of ``/jobs`` atomically and in order. A retry still fin
 deleted a page at a time.
 """
 
+from unittest.mock import Mock
+
 import pytest
 
 from app.consistency.engine import transactions
@@ -139,6 +141,47 @@ def test_old_pages_are_forgotten_with_their_records(cast, monkeypatch):
     assert past.delete_expired(1e12) == 2, "of eight, the last three stay; and so does their page"
     assert [job_id for job_id, _ in past.before(None, 9)] == ids[:3:-1]
     assert [past.find(job_id) is not None for job_id in ids] == [False] * 4 + [True] * 4
+
+
+def test_retiring_a_job_starts_the_expiry_with_the_time_of_zookeeper(cast):
+    """A master whose clock is ahead would otherwise delete records that a retry still needs."""
+    a, _, primary, _ = cast.pair()
+    past = JobHistory(a.client, primary, DAY_S)
+    past.delete_expired = Mock()
+    job_id = retired(cast, primary, past)
+    past.delete_expired.assert_called_once_with(a.client.exists(paths.ended(job_id)).ctime / 1000)
+
+
+def rerun(cast, past, job_id):
+    """Store a retired job in ``/jobs`` again, as a release without history does, and retire it again."""
+    outcome = Outcome(decision="committed", by="a", epoch=1, size=3, sha256="0" * 64)
+    cast.create(paths.job(job_id), MANIFEST.to_bytes())
+    cast.create(paths.outcome(job_id), outcome.to_bytes())
+    cast.place.all_servers_know()
+    past.retire(job_id, 2.0, MANIFEST, RESULT)
+
+
+def test_job_that_was_rerun_is_listed_once_with_its_new_record(cast):
+    a, _, primary, _ = cast.pair()
+    past = JobHistory(a.client, primary, DAY_S)
+    job_id = retired(cast, primary, past)
+    rerun(cast, past, job_id)
+    assert [(listed, ended.started) for listed, ended in past.before(None, 5)] == [(job_id, 2.0)]
+
+
+@pytest.mark.parametrize("damage", ["its entry is gone", "its record is unreadable"])
+def test_job_that_was_rerun_is_retired_although_its_earlier_history_is_damaged(cast, damage):
+    a, _, primary, _ = cast.pair()
+    past = JobHistory(a.client, primary, DAY_S)
+    job_id = retired(cast, primary, past)
+    if damage == "its entry is gone":
+        a.client.delete(paths.history(0, 0, job_id))
+    else:
+        a.client.set(paths.ended(job_id), b"no JSON")
+
+    rerun(cast, past, job_id)
+
+    assert past.find(job_id).started == 2.0
 
 
 def test_page_is_forgettable_only_if_old_and_not_among_the_last():

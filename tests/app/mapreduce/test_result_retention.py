@@ -15,6 +15,7 @@ import pytest
 from hypothesis import given, strategies as st
 
 from app.mapreduce.master.result_retention import (
+    _FULL_SCAN_INTERVAL_S,
     MIN_RETENTION_S,
     ResultFile,
     ResultRetention,
@@ -22,6 +23,7 @@ from app.mapreduce.master.result_retention import (
     results_to_remove,
 )
 from app.mapreduce.volume import Volume
+from app.zookeeper import client as zk
 
 NOW_S = 1_000_000.0
 LIMITS = RetentionLimits(max_age_s=3_600.0, max_bytes=100)
@@ -96,6 +98,12 @@ def left(shared):
     return names
 
 
+def test_the_link_in_kept_outlives_the_removal_of_its_result_by_release_10(shared):
+    result, link = shared.result_paths(written(shared, "one.1.png", 0, size=3))
+    result.unlink()
+    assert link.read_bytes() == bytes(3)
+
+
 def test_a_volume_without_hard_links_causes_no_error(shared, monkeypatch):
     monkeypatch.setattr(os, "link", Mock(side_effect=PermissionError))
     shared.link_result("one.1.png")
@@ -139,3 +147,52 @@ def test_expired_results_are_removed_although_no_file_can_be_created(shared, mon
     monkeypatch.setattr(tempfile, "TemporaryFile", Mock(side_effect=OSError(number, "injected")))
     results(shared).enforce_limits()
     assert left(shared) == {"young.1.png"}
+
+
+def test_the_age_of_a_result_is_measured_by_the_clock_of_the_volume(shared, monkeypatch):
+    written(shared, "one.1.png", 0)
+    tomorrow = time.time() + 86_400
+    monkeypatch.setattr(time, "time", lambda: tomorrow)
+    results(shared).enforce_limits()
+    assert left(shared) == {"one.1.png"}
+
+
+def make_full_scan_due(monkeypatch):
+    later = SimpleNamespace(monotonic=lambda: time.monotonic() + _FULL_SCAN_INTERVAL_S)
+    monkeypatch.setattr(zk, "time", later)
+
+
+def test_a_result_of_a_deposed_master_is_found_only_by_the_next_full_scan(shared, monkeypatch):
+    ours = results(shared)
+    ours.enforce_limits()
+    written(shared, "one.1.png", 4_000)
+    ours.enforce_limits()
+    assert left(shared) == {"one.1.png"}
+
+    make_full_scan_due(monkeypatch)
+    ours.enforce_limits()
+
+    assert not left(shared)
+
+
+def test_a_recent_result_that_was_removed_by_hand_does_not_protect_older_ones(shared, monkeypatch):
+    ours = results(shared)
+    written(shared, "one.1.png", 2_000)
+    removed = written(shared, "two.1.png", 0, size=40)
+    ours.enforce_limits()
+    for path in shared.result_paths(removed):
+        path.unlink()
+    written(shared, "three.1.png", 0)
+
+    make_full_scan_due(monkeypatch)
+    ours.enforce_limits()
+
+    assert left(shared) == {"three.1.png"}
+
+
+def test_a_result_that_a_full_scan_has_found_counts_once_when_it_is_announced(shared):
+    ours = results(shared)
+    name = written(shared, "one.1.png", 2_000)
+    ours.enforce_limits()
+    ours.enforce_limits([name])
+    assert left(shared) == {name}
