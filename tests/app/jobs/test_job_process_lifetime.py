@@ -1,0 +1,118 @@
+"""These tests check in which order calls get the job process, and when that process is stopped.
+
+The child process is a fake, so that the tests run in virtual time.
+"""
+
+from pathlib import Path
+from unittest.mock import Mock
+
+import eventlet
+import pytest
+
+from app.errors import Busy
+from app.jobs import message_framing
+from app.jobs.calls import Check, Cut
+from app.mapreduce import job_process
+from app.mapreduce.job_process import JobProcess
+from tests.app.consistency.pair_cast import Ending
+from tests.conftest import eventually
+
+pytestmark = [pytest.mark.servers("simulated"), pytest.mark.usefixtures("ensemble")]
+
+IDLE_S = job_process._IDLE_S
+PATIENT_S = 60.0
+
+
+@pytest.fixture
+def child(monkeypatch):
+    """Return the fake child process. It takes ``call_s`` seconds for a call, and notes it in ``served``."""
+    child = Mock(call_s=1.0, served=[])
+    child.process.poll.return_value = None
+
+    def start(_, files):
+        child.files = files
+        return child
+
+    def request(call, _):
+        child.served.append(call.source.name)
+        eventlet.sleep(child.call_s)
+        return message_framing.STILL_SERVING + b"the result"
+
+    child.request = request
+    monkeypatch.setattr(job_process, "_Child", start)
+    monkeypatch.setattr(job_process, "decode_outcome", lambda _, response: response)
+    return child
+
+
+@pytest.fixture
+def process(child):
+    return JobProcess(128 << 20, timeout_s=10 * IDLE_S)
+
+
+def cut(name="a call"):
+    return Cut(job="wordcount", source=Path(name), array=Path("array"), chunk_size=1)
+
+
+def run_all(process, calls):
+    """Make calls concurrently, in this order, and wait for them. Each is a call and its ``wait_s``."""
+    for ending in [Ending(process.call, call, None, wait_s) for call, wait_s in calls]:
+        assert ending.get() == b"the result"
+
+
+# --- stopping the process -------------------------------------------------------------------------------
+
+
+def test_an_idle_process_is_stopped(process, child):
+    process.call(cut())
+    assert not child.kill.called
+    eventlet.sleep(2 * IDLE_S)
+    assert child.kill.called
+
+
+def test_a_process_that_was_started_in_advance_is_stopped_if_no_call_comes(process, child):
+    process.warm()
+    eventlet.sleep(2 * IDLE_S)
+    assert child.kill.called
+
+
+def test_a_process_is_not_stopped_as_idle_during_a_later_call(process, child):
+    process.call(cut())
+    child.call_s = 2 * IDLE_S
+    process.call(cut())
+    assert not child.kill.called
+
+
+def test_the_process_is_killed_with_its_caller(process, child):
+    """Otherwise the next call would wait for a result that is not needed, and receive it as its own."""
+    caller = eventlet.spawn(process.call, cut())
+    eventually(lambda: child.served)
+    caller.kill()
+    assert child.kill.called
+
+
+# --- the queues -----------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("many_wait_s", "other_wait_s"), [(None, PATIENT_S), (PATIENT_S, None)], ids=["stored jobs", "uploads"]
+)
+def test_many_calls_of_one_kind_do_not_starve_the_other_kind(process, child, many_wait_s, other_wait_s):
+    run_all(process, [*[(cut("many"), many_wait_s)] * 3, (cut("other"), other_wait_s)])
+    assert child.served == ["many", "other", "many", "many"]
+
+
+def test_a_check_passes_the_queued_uploads(process, child):
+    check = Check(job="wordcount", source=Path("check"))
+    run_all(process, [*[(cut("upload"), PATIENT_S)] * 3, (check, PATIENT_S)])
+    assert child.served == ["upload", "check", "upload", "upload"]
+
+
+def test_a_call_that_cannot_start_in_time_is_refused(process, child):
+    Ending(process.call, cut())
+    eventually(lambda: child.served)
+    with pytest.raises(Busy):
+        process.call(cut(), wait_s=child.call_s / 10)
+
+
+def test_the_limit_on_waiting_does_not_end_a_call_that_has_started(process, child):
+    assert process.call(cut(), wait_s=child.call_s / 10) == b"the result"
