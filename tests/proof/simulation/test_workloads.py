@@ -71,8 +71,8 @@ NEEDLESS = ("availability",)
         ("proof/mutants/eventual/lost_race_refuses.patch", "eventual", 1, NEEDLESS, "another publisher"),
         pytest.param("proof/mutants/pair/ack_goes_unheard.patch", "pair", 5, NEEDLESS, "", marks=WHOLE),
         pytest.param("proof/mutants/pair/retry_is_a_conflict.patch", "pair", 1, NEEDLESS, "", marks=WHOLE),
-        pytest.param("proof/mutants/worker/one_worker_too_many.patch", "worker", 3, NEEDLESS, "5 workers are alive",
-                     marks=WHOLE),
+        pytest.param("proof/mutants/worker/one_worker_too_many.patch", "worker", 3, NEEDLESS,
+                     "5 workers are alive", marks=WHOLE),
         # a master that leaves a dead worker's task to its safety net
         pytest.param("proof/mutants/worker/death_goes_unheard.patch", "worker", 25, ("task availability",),
                      "", marks=WHOLE),
