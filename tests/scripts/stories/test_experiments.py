@@ -44,6 +44,13 @@ EXPERIMENTS = {
         "(0\n){5}",
     ),
     "unconditional set": (EASY, ", version=stat.version", "", 1, 'VERDICT violated: .*{"mappers": 8}'),
+    "a wrong version": (
+        EASY,
+        "version=stat.version",
+        "version=99",
+        4,
+        "VERDICT in doubt: .* refused 20 times",
+    ),
     "the watch ends": (EASY, "self.updated.set()", "return False", 4, "worker 1 still has"),
     "no ACK": (MEDIUM, ACK, "pass", 4, "no ACK within"),
     "slow backup": (MEDIUM, FETCH, f"time.sleep(3); {FETCH}", 4, r'"aborted" after 1\.\d+ s'),
