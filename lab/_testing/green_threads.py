@@ -8,6 +8,7 @@ import queue
 import select
 import threading
 import time
+from asyncio import events
 from concurrent.futures import thread as executors
 from typing import Any
 
@@ -33,6 +34,15 @@ def patch_threads(is_simulated: bool) -> None:
     main._ident = threading.get_ident()
     vars(threading)["_active"][main.ident] = main
     green_thread._ThreadHandle.join = _join
+    _separate_event_loops()
+
+
+def _separate_event_loops() -> None:
+    """Give each green thread its own event loop. eventlet imports asyncio before it patches ``threading``."""
+    names = vars(events)
+    policy = names.get("BaseDefaultEventLoopPolicy") or names["_BaseDefaultEventLoopPolicy"]  # since 3.14
+    policy._Local = type("_Local", (threading.local,), {"_loop": None, "_set_called": False})
+    names["_event_loop_policy"] = None
 
 
 def _join(handle: Any, timeout: float | None = None) -> None:

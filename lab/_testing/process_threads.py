@@ -257,6 +257,7 @@ def install() -> None:
     main = greenthread.GreenThread.main
     spawn_n = greenthread._spawn_n
     create_socket = GreenSocket.__init__
+    accept = GreenSocket.accept
 
     def schedule_own(seconds: float, call: Any, *arguments: Any, **keywords: Any) -> Any:
         # A call without a delay wakes a thread, which may belong to another process.
@@ -278,8 +279,13 @@ def install() -> None:
 
     def create_own_socket(green: Any, *arguments: Any, **keywords: Any) -> None:
         create_socket(green, *arguments, **keywords)
-        if (owner := current()) is not None and hasattr(green.fd, "_real_close"):
-            owner.sockets.add(green.fd)
+        _add_socket(green.fd)
+
+    def accept_own_socket(green: Any) -> Any:
+        accepted, address = accept(green)
+        if not isinstance(accepted, GreenSocket):  # the listener does not block, as in asyncio
+            _add_socket(accepted)
+        return accepted, address
 
     hub.schedule_call_global = schedule_own
     hub.switch = _held_afterwards(hub.switch)
@@ -288,8 +294,14 @@ def install() -> None:
     greenthread.GreenThread.main = own_main
     greenthread._spawn_n = spawn_own
     GreenSocket.__init__ = create_own_socket
+    GreenSocket.accept = accept_own_socket
     tpool.setup = partial(_call_as_the_test, tpool.setup)  # all processes share the pool
     greenlet.settrace(_on_switch)
+
+
+def _add_socket(socket: Any) -> None:
+    if (owner := current()) is not None and hasattr(socket, "_real_close"):
+        owner.sockets.add(socket)
 
 
 def _call_as_the_test(function: Callable[[], None]) -> None:

@@ -28,17 +28,42 @@ import process_scenarios as scenarios
 def test(zookeeper, name):
     assert getattr(scenarios, name)(zookeeper) == scenarios.SCENARIOS[name]
 """
-ASYNCIO_TEST = """
-import asyncio, time
+ASYNCIO_TESTS = """
+import asyncio, socket, time
+import pytest
 
-def program():
+def run():
     asyncio.run(asyncio.sleep(1))
 
-def test(zookeeper):
+def current_loop():
+    asyncio.set_event_loop(asyncio.new_event_loop())
+    time.sleep(0.01)
+    asyncio.get_event_loop().run_until_complete(asyncio.sleep(1))
+
+@pytest.mark.parametrize("program", [run, current_loop])
+def test_loops(zookeeper, program):
     first, second = zookeeper.start(program), zookeeper.start(program)
     time.sleep(0.1)
     first.crash()
     assert [second.wait(), zookeeper.start(program).wait()] == [0, 0]
+
+async def greet(reader, writer):
+    writer.write(b"!")
+    await reader.read()
+
+async def serve():
+    server = await asyncio.start_server(greet, "127.0.0.1", 0)
+    print(server.sockets[0].getsockname()[1])
+    await server.serve_forever()
+
+def test_connection(zookeeper):
+    server = zookeeper.start(lambda: asyncio.run(serve()))
+    while not server.output:
+        time.sleep(0.01)
+    with socket.create_connection(("127.0.0.1", int(server.output)), timeout=60) as peer:
+        assert peer.recv(1) == b"!"
+        server.crash()
+        assert peer.recv(1) == b""
 """
 SCRIPT_TESTS = """
 import json, pathlib, pytest
@@ -123,11 +148,21 @@ def test_a_scenario_ends_in_the_same_way_under_the_fixture(failures_of, name):
     assert failures_of("test_scenarios.py")[f"test[{name}]"] is None
 
 
-@pytest.mark.slow
-def test_each_process_has_its_own_event_loop_of_asyncio(folder, hosts):
-    (folder / "test_asyncio.py").write_text(ASYNCIO_TEST)
+@pytest.fixture(scope="module")
+def asyncio_failures(folder, hosts):
+    (folder / "test_asyncio.py").write_text(ASYNCIO_TESTS)
+    return run_pytest(folder, "test_asyncio.py", ZK_HOSTS=hosts)
 
-    assert run_pytest(folder, "test_asyncio.py", ZK_HOSTS=hosts) == {"test": None}
+
+@pytest.mark.slow
+@pytest.mark.parametrize("program", ["run", "current_loop"])
+def test_each_process_has_its_own_event_loop_of_asyncio(asyncio_failures, program):
+    assert asyncio_failures[f"test_loops[{program}]"] is None
+
+
+@pytest.mark.slow
+def test_a_crash_closes_the_connections_that_asyncio_has_accepted(asyncio_failures):
+    assert asyncio_failures["test_connection"] is None
 
 
 @pytest.mark.parametrize("name", SCRIPTS)
