@@ -17,6 +17,7 @@ from kazoo.client import KazooClient
 from kazoo.handlers.eventlet import SequentialEventletHandler
 from kazoo.handlers.threading import KazooTimeoutError, SequentialThreadingHandler
 from kazoo.hosts import collect_hosts
+from kazoo.protocol.states import KeeperState
 from kazoo.retry import KazooRetry
 
 from app.zookeeper.environment import current_environment
@@ -33,6 +34,9 @@ _SIGNATURE = inspect.signature(KazooClient)
 _NOT_SIMULATED = ("client_id", "read_only", "sasl_options", "use_ssl")
 # The longest pause between two rounds of attempts to connect, as in the simulation. kazoo's grows to an hour.
 _RECONNECT_S = 0.3
+# After a session has expired, kazoo tries its next server at once. If there is none, it first waits 0.1 s.
+_EXPIRY_PAUSES_S = (0, 0.1)
+_REFUSAL_S = 0.0001  # about the time in which kazoo refuses a request
 
 
 class Destination(Protocol):
@@ -103,6 +107,7 @@ def _build(client: Any, link: Any, chroot: str, options: dict[str, Any], blockin
         _add_base(client, Client)
         Client.__init__(client, environment.ensemble, link, chroot=chroot, **{"timeout": 10.0, **options})
         client.refuse = blocking.refuse
+        client._connection._expiry_pauses_s = _EXPIRY_PAUSES_S
     else:
         _build_real(client, link.hosts + chroot, options)
 
@@ -110,6 +115,7 @@ def _build(client: Any, link: Any, chroot: str, options: dict[str, Any], blockin
     if expects_threads:
         client.handler.timeout_exception = KazooTimeoutError
         client.handler.create_socket_pair = partial(_shared_socket_pair, client.handler.create_socket_pair)
+        _let_refusals_take_time(client)
     else:
         _keep_to_one_thread(client, blocking)
 
@@ -135,6 +141,20 @@ def _shared_socket_pair(create: Callable[[], tuple[Any, Any]]) -> tuple[Any, Any
             return writing.send(data)
 
     return reading, SimpleNamespace(send=send, close=writing.close)
+
+
+def _let_refusals_take_time(client: Any) -> None:
+    """Let an expired client reconnect while the program retries without a pause, as it does with threads."""
+    send = client._call
+
+    def send_and_yield(request: Any, result: Any) -> Any:
+        is_refused = client._state == KeeperState.EXPIRED_SESSION
+        answer = send(request, result)
+        if is_refused:
+            eventlet.sleep(_REFUSAL_S)
+        return answer
+
+    client._call = send_and_yield
 
 
 def _keep_to_one_thread(client: Any, blocking: BlockingCalls) -> None:

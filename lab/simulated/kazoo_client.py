@@ -127,7 +127,7 @@ class ClientConnection:
         if not session:
             self._end()
             client._session_callback(KeeperState.EXPIRED_SESSION)
-            self._owner.go_on()
+            self._owner._go_on_after_expiry()
             return
         self._is_ready = True
         client._session_id = session
@@ -364,6 +364,7 @@ class _Connections(TracedConnection):
         self._rounds = 0
         self.postponed: list[Callable[[], None]] | None = None
         self._holds = 0
+        self._expiry_pauses_s: Sequence[float] = ()
 
     def hold(self) -> None:
         """Stop sending, receiving and connecting, as kazoo's loop does while a state listener runs."""
@@ -418,6 +419,13 @@ class _Connections(TracedConnection):
             self._left = list(self._servers)
             self.choose.shuffle(self._left)
             after(self.choose.uniform(pause_s / 2, pause_s), self.go_on)
+
+    def _go_on_after_expiry(self) -> None:
+        """Connect again after one of the ``_expiry_pauses_s``. Until then, kazoo refuses every request."""
+        if self._expiry_pauses_s and (pause_s := self.choose.choice(self._expiry_pauses_s)):
+            after(pause_s, self.go_on)
+        else:
+            self.go_on()
 
     def connected(self) -> None:
         """Record a successful connection, and reset the backoff."""

@@ -118,6 +118,17 @@ def a_short_pause_loses_no_deposit(system):
     return [holder.wait(), rival.wait()], balance(bank)
 
 
+@ends_with((0, "has registered again"))
+def a_retry_without_a_pause_outlasts_an_expiry(system):
+    member = started(system, "member.py", until="has registered")
+    member.pause()
+    observer = system.client(timeout=30)
+    observer.sync("/")
+    wait_until(lambda: not observer.exists("/member"))
+    member.resume()
+    return member.wait(), member.output.splitlines()[-1]
+
+
 def next_answer(primary):
     """Return the answer to the next order that the primary begins."""
     prints(primary, "awaits the ACK")

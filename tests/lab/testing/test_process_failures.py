@@ -114,6 +114,18 @@ def test_call_after_a_long_pause(zookeeper, handled):
     process.resume()
     process.wait()
 
+def test_call_right_after_the_expiry(zookeeper):
+    def program():
+        client, lost = connect(), threading.Event()
+        client.add_listener(lambda state: state == "LOST" and lost.set())
+        lost.wait()
+        client.exists("/")
+
+    process = zookeeper.start(program)
+    time.sleep(1)
+    zookeeper.expire(*process.clients)
+    process.wait()
+
 def test_story(zookeeper):
     a, b = zookeeper.start(writer, "a"), zookeeper.start(writer, "b")
     time.sleep(0.2)
@@ -201,6 +213,14 @@ def test_the_seeds_try_both_errors_that_a_call_can_get_after_a_long_pause(folder
     failure = run_pytest(folder, f"test_all.py::{test}", "--zookeeper=simulated")[test]
 
     assert raised in errors(failure)[0]
+
+
+def test_a_seed_refuses_a_call_between_an_expiry_and_the_next_connection(folder):
+    test = "test_call_right_after_the_expiry"
+
+    failure = run_pytest(folder, f"test_all.py::{test}", "--zookeeper=simulated")[test]
+
+    assert "SessionExpiredError" in errors(failure)[0]
 
 
 def test_the_time_limit_shows_where_a_paused_process_stands(failures):
