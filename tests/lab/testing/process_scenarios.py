@@ -182,5 +182,6 @@ def the_client_needs_three_replicas(system):
     replicas = [started(system, "roles.py", "replica", i, until="is alive") for i in "123"]
     client = started(system, "roles.py", "client", until="wrote value-")
     replicas[0].crash()
+    prints(client, ": ")  # this operation is in doubt if the session has expired in the middle of it
     prints(client, ": ")
     return client.output.splitlines()[-1].partition(":")[0]
