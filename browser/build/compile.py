@@ -52,6 +52,7 @@ def imported() -> list[str]:
     names = [
         "lab.simulated.environment",
         "lab.simulated.__main__",
+        "lab.simulated._demo_process",
         "browser.runtime.run_command",
         "browser.runtime.lazy_imports",
         "encodings.idna",

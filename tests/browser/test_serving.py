@@ -169,6 +169,14 @@ def test_a_page_that_went_offline_says_so_and_recovers(context, site):
     assert result(page).startswith("VERDICT violated")
 
 
+@pytest.mark.parametrize("tour", ["easy", "medium", "hard", "causal"])
+def test_a_tour_needs_no_late_download(page, site, tour):
+    """One module that browser/build/compile.py does not list would double the download."""
+    page.route("**/rest.pack", lambda route: route.fulfill(status=503))
+    page.goto(f"{site}/index.html?demo={tour}&seed=7")
+    page.locator("#verdict", has_text="VERDICT held").wait_for()
+
+
 def test_a_failed_late_download_ends_the_run_and_is_tried_again(page, site):
     page.route("**/rest.pack", lambda route: route.fulfill(status=503))
     page.goto(f"{site}/homework.html")
