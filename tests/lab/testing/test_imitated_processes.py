@@ -1,0 +1,47 @@
+"""These tests check that an imitated process does not hide a mistake that a real process would show."""
+# ruff: noqa: T201 (the tests read the output)
+
+import time
+
+import pytest
+from kazoo.client import KazooClient
+
+pytestmark = pytest.mark.zookeeper(seeds=1, simulated=True)
+
+
+def watch_own_znode(path):
+    client = KazooClient(timeout=4)
+    client.start()
+    client.get(client.create(path, ephemeral=True), watch=lambda event: print(event.type))
+    time.sleep(100)
+
+
+def pause_beyond_the_session(processes):
+    for process in processes:
+        process.pause()
+    time.sleep(6)
+    for process in processes:
+        process.resume()
+    time.sleep(2)
+
+
+def test_a_paused_process_seldom_hears_that_its_own_znode_was_deleted(zookeeper):
+    leaders = [zookeeper.start(watch_own_znode, f"/{number}") for number in range(60)]
+    time.sleep(2)
+
+    pause_beyond_the_session(leaders)
+
+    assert 0 < sum("DELETED" in leader.output for leader in leaders) < len(leaders) / 2
+
+
+def test_another_session_always_hears_that_a_paused_process_has_lost_its_znode(zookeeper):
+    leaders = [zookeeper.start(watch_own_znode, f"/{number}") for number in range(10)]
+    time.sleep(2)
+    observer = zookeeper.client()
+    events = []
+    for name in observer.get_children("/"):
+        observer.get(name, watch=events.append)
+
+    pause_beyond_the_session(leaders)
+
+    assert [event.type for event in events] == ["DELETED"] * len(leaders)
