@@ -123,7 +123,7 @@ def _print_summary(statuses: dict[str, int]) -> None:
     print_to_stderr("results:", after_a_rule=True)
     for name, status in statuses.items():
         verdict = VERDICTS.get(status, f"exit status {status}")
-        print_to_stderr(f"  {name:<7} {verdict:<9} {CLAIMS.get(name, '')}".rstrip())
+        print_to_stderr(f"  {name:<6} {verdict:<8} {CLAIMS.get(name, '')}".rstrip())
 
 
 with OldNames(globals()):

@@ -20,7 +20,7 @@ from app._old_names import OldNames
 from app.command_hints import packages_remedy
 from app.harness.faults import HEALED_BY, SERVER_FAULTS
 from lab.cleanup_guard import GuardedDirectory
-from lab.console import UNREACHABLE as UNREACHABLE, print_to_stderr
+from lab.console import UNREACHABLE as UNREACHABLE, _wrapped, print_to_stderr
 from lab.interrupts import Interrupted, Interrupts
 from lab.zookeeper import java_backend, java_install
 from lab.zookeeper.ensemble import Ensemble, EnsembleError, PrintLine, Sleep, UnavailableError
@@ -77,7 +77,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 def hosts_from_environment() -> str | None:
     """Return the value of ZK_HOSTS and tell the user that it is used. Return None if it is unset or empty."""
     if hosts := os.environ.get("ZK_HOSTS"):
-        print_to_stderr(f"using the ZooKeeper servers in ZK_HOSTS: {hosts}")
+        print_to_stderr(_wrapped(f"using the ZooKeeper servers in ZK_HOSTS: {hosts}"))
     return hosts or None
 
 
@@ -137,7 +137,9 @@ def enter_if_available(
         except UnavailableError as exc:
             if arguments.backend != "auto":
                 raise
-            print_to_stderr(f"using simulated servers, because real servers cannot be started ({exc})")
+            print_to_stderr(
+                _wrapped(f"using simulated servers, because real servers cannot be started ({exc})")
+            )
             found = None
         yield found
 
@@ -153,7 +155,12 @@ def controlled_ensemble(arguments: argparse.Namespace, interrupts: Interrupts) -
         interrupts: Ends the wait for the servers when a signal arrives.
     """
     with GuardedDirectory() as workdir:
-        ensemble = start_ensemble(arguments.servers, arguments.backend, sleep=interrupts.sleep)
+        ensemble = start_ensemble(
+            arguments.servers,
+            arguments.backend,
+            lambda line: print_to_stderr(_wrapped(line)),
+            interrupts.sleep,
+        )
         ensemble.control = str(workdir.path / "control.sock")
         try:
             with control_socket(ensemble, Path(ensemble.control)):

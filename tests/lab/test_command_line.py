@@ -143,7 +143,7 @@ def test_without_a_docker_engine_java_runs_the_servers(lab):
     assert status == 0
     assert "Java processes" in errors
     assert "unix:///nowhere/docker.sock" in errors
-    assert errors.count("\n") == 2
+    assert errors.count("lab: ") == 2
     assert lab.leftovers() == []
 
 

@@ -59,6 +59,18 @@ def test_the_summary_has_one_verdict_for_each_demo(log, capfd):
     assert "full protocol" not in output  # with --protocol notes the naive version runs
 
 
+def test_every_line_fits_a_projector(log, monkeypatch, capfd):
+    def unavailable(*_):
+        raise UnavailableError("this reason is long, " * 5)
+
+    monkeypatch.delenv("ZK_HOSTS")
+    monkeypatch.setattr(backends, "BACKENDS", {"docker": unavailable})
+    command_line.main(["demo"])
+    lines = capfd.readouterr().err.splitlines()
+    assert lines
+    assert [line for line in lines if len(line) > 80] == []
+
+
 @pytest.mark.slow
 def test_user_demo_is_found_by_its_name(log, monkeypatch, capfd):
     assert command_line.main(["demo", "cache", "--simulated", "--seed", "3"]) == 0
