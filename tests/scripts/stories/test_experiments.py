@@ -7,6 +7,7 @@ from types import ModuleType
 
 import eventlet
 import pytest
+from kazoo.client import KazooClient
 
 from tests.commands import ROOT
 
@@ -109,6 +110,40 @@ def test_an_edit_has_the_expected_effect(run, experiment):
     assert status == expected_status
 
 
+SAVE = "save(self.disk / job_id, payload_data)\n            "
+IGNORES = 'ignores the update: {error}")'
+# The edits that the scripts suggest after "Try:", with the beginning of their verdicts.
+SUGGESTIONS = {
+    "chunk size": (EASY, "= 2048", "= 4096", "held"),
+    "unconditional set": (EASY, ", version=stat.version", "", "violated: the workers converged"),
+    "the watch ends": (EASY, IGNORES, f"{IGNORES}\n        return False", "in doubt: after 10 s, worker 1"),
+    "no ACK": (MEDIUM, ACK, "", "in doubt: even in step 1"),
+    "early ACK": (MEDIUM, SAVE, f"{ACK}; {SAVE}", "violated: b'order-1' was acknowledged before"),
+    "slow backup": (MEDIUM, FETCH, f"time.sleep(3); {FETCH}", "in doubt: even in step 1"),
+    "no time for an ACK": (MEDIUM, "_S = 1.5", "_S = 0", "in doubt: even in step 1"),
+    "W=4": (HARD, "= 5, 3, 3", "= 5, 4, 2", "held"),
+    "no overlap": (HARD, "= 5, 3, 3", "= 5, 2, 2", "violated: a read returned red"),
+    "no write-back": (HARD, WRITE_BACK, "", "violated: a read returned blue"),
+}
+
+
+@pytest.mark.parametrize("delay_s", [0, 0.08, 0.25])
+@pytest.mark.parametrize("suggestion", SUGGESTIONS)
+def test_a_suggested_edit_has_one_verdict_at_any_speed(zookeeper, run, monkeypatch, suggestion, delay_s):
+    *edit, verdict = SUGGESTIONS[suggestion]
+    start = KazooClient.start
+
+    def start_slowly(zk, *arguments, **options):
+        start(zk, *arguments, **options)
+        zookeeper.slow(zk, delay_s)
+
+    monkeypatch.setattr(KazooClient, "start", start_slowly)
+
+    _, output = run(*edit)
+
+    assert f"VERDICT {verdict}" in output
+
+
 def lines_of(run, file):
     status, output = run(file, "", "")
     assert status == 0, output
@@ -119,7 +154,7 @@ def lines_of(run, file):
 def test_a_run_fits_a_projector(run, file):
     lines = lines_of(run, file)
 
-    assert [line for line in lines[:-2] if len(line) > 80] == []
+    assert [line for line in lines if len(line) > 80] == []
     assert len(lines) <= 35
 
 
@@ -132,6 +167,13 @@ def test_the_roles_print_the_ack_in_the_order_of_its_messages(run):
     first_step = "\n".join(lines_of(run, MEDIUM)).split("\n\n")[1]
 
     assert re.search(expected, first_step, re.S), first_step
+
+
+def test_each_watch_prints_the_update_when_its_worker_is_connected(run):
+    steps = "\n".join(lines_of(run, EASY)).split("\n\n")
+
+    fired = [sorted(re.findall(r"Worker (\d). The DataWatch fires .*2048", step)) for step in steps[2:4]]
+    assert fired == [["1", "2", "3", "4"], ["5"]]
 
 
 def test_a_read_shows_what_it_found_before_it_writes_back(run):

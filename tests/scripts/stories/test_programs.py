@@ -60,6 +60,20 @@ with connect() as first, connect() as second:
             time.sleep(0.1)
     print(worker.global_app_config)
 """
+OTHER_SLEEPERS = """
+import os, signal, threading, time
+
+with connect():
+    signal.signal(signal.SIGALRM, lambda *_: (time.sleep(0.01), print("handled")))
+    signal.setitimer(signal.ITIMER_REAL, 0.05)
+    time.sleep(0.2)
+    files = len(os.listdir("/dev/fd"))
+    for _ in range(20):
+        thread = threading.Thread(target=time.sleep, args=[0.001])
+        thread.start()
+        thread.join()
+    print("leaked", len(os.listdir("/dev/fd")) - files)
+"""
 
 
 @pytest.fixture(params=SCRIPTS.values())
@@ -169,6 +183,15 @@ def test_a_driver_that_sleeps_does_not_stop_the_watch(place):
     process = python("-c", SLEEPING_DRIVER, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
 
     assert process.stdout.splitlines()[-1:] == ["{'chunk_size': 2}"], process.stderr
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has neither SIGALRM nor /dev/fd")
+def test_threads_and_signal_handlers_sleep_as_usual_after_connect(script, place):
+    program = f"from {script} import connect{OTHER_SLEEPERS}"
+
+    process = python("-c", program, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+
+    assert process.stdout == "handled\nleaked 0\n", process.stderr
 
 
 @pytest.mark.slow

@@ -1,0 +1,83 @@
+"""These tests use and extend the scripts' classes, as a student's own program does."""
+
+import pytest
+from kazoo.exceptions import ConnectionLoss
+
+import demo_easy_eventual as easy
+import demo_hard_quorum as hard
+import demo_medium_primary_backup as medium
+
+pytestmark = pytest.mark.zookeeper(seeds=1, simulated=True)
+
+
+def story(zookeeper, client_class=hard.QuorumClient, story_class=hard.Story):
+    told = story_class(client_class(zookeeper.client()))
+    told.client.create_object(hard.OBJECT_ID)
+    told.set_alive([1, 2, 3])
+    return told
+
+
+def test_disks_with_other_names(zookeeper, tmp_path):
+    backup = medium.Backup(zookeeper.client(), tmp_path / "disk2")
+    primary = medium.Primary(zookeeper.client(), tmp_path / "disk1")
+    assert medium.write_and_check(primary, backup, b"a", False) == ("success", "")
+
+
+def test_a_payload_of_1000_kib(zookeeper, tmp_path):
+    medium.Backup(zookeeper.client(), tmp_path / "backup")
+    primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
+    assert primary.master_synchronous_write(bytes(1000 * 1024))["status"] == "success"
+
+
+def test_a_response_may_be_zero(zookeeper):
+    client = story(zookeeper).client
+    counters = client.ask_all(lambda i: client.read_replica(hard.OBJECT_ID, i).version[0], 3, hard.NoQuorum)
+    assert counters == [0, 0, 0]
+
+
+def test_a_request_may_return_nothing(zookeeper):
+    class Silent(hard.QuorumClient):
+        def write_replica(self, *arguments):
+            super().write_replica(*arguments)
+
+    assert story(zookeeper, Silent).client.quorum_write(b"a", hard.OBJECT_ID)
+
+
+def test_a_version_is_a_plain_tuple(zookeeper):
+    class OwnFormat(hard.QuorumClient):
+        def get_copy(self, object_id, i):
+            copy = super().get_copy(object_id, i)
+            return copy._replace(version=tuple(copy.version))
+
+    told = story(zookeeper, OwnFormat)
+    told.write(b"a", [1, 2, 3])
+    told.begin_write(b"b")
+    assert [copy.version[0] for copy in told.copies()] == [2, 1, 1, 0, 0]
+
+
+def test_a_story_with_its_own_output(zookeeper, capsys):
+    class Short(hard.Story):
+        def show(self, event, describe=None):
+            hard.say(event)
+
+    told = story(zookeeper, story_class=Short)
+    told.write(b"a", [1, 2, 3])
+    told.read([3, 4, 5])
+    assert "read returns a\n" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("script", [easy, medium, hard])
+def test_the_pauses_between_attempts_to_reconnect_stay_short(zookeeper, script):
+    pauses = []
+
+    def attempt():
+        if len(pauses) < 30:
+            raise ConnectionLoss
+
+    with script.connect() as zk:
+        retry = zk._conn_retry.copy()
+    retry.interrupt = None
+    retry.sleep_func = pauses.append
+    retry(attempt)
+
+    assert max(pauses) < 3
