@@ -26,7 +26,7 @@ from kazoo.protocol.states import ZnodeStat
 from kazoo.security import Permissions
 
 from app._old_names import OldNames
-from lab.simulated import _access_lists
+from lab.simulated import _access_lists, _child_names
 
 ANY_VERSION = -1
 _EPHEMERAL, _SEQUENCE = 1, 2  # a Create's flags
@@ -249,7 +249,7 @@ class _Draft:
             is_null=request.data is None, access=access,
         )  # fmt: skip
         self._put("created", path, made)
-        children = parent.children | {path.rpartition("/")[2]}
+        children = _child_names.with_name(parent.children, path.rpartition("/")[2])
         self._put(
             "children", parent_path, replace(parent, children=children, made=parent.made + 1, pzxid=at.zxid)
         )
@@ -292,7 +292,7 @@ class _Draft:
         self._put("deleted", path, None)
         parent_path = parent_of(path)
         parent = self._existing(parent_path)
-        children = parent.children - {path.rpartition("/")[2]}
+        children = _child_names.without_name(parent.children, path.rpartition("/")[2])
         self._put("children", parent_path, replace(parent, children=children, pzxid=self._at.zxid))
 
 
