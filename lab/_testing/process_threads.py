@@ -36,12 +36,15 @@ class OwnValues:
         """Give a process that is not running this ``value``. The default is that it has no such entry."""
         self._entries[id(place), key] = [place, key, value]
 
-    def detach(self, place: dict[str, Any], key: str) -> bool:
-        """Keep the running process's changes of an entry from all others. Return whether that is new."""
-        is_new = (id(place), key) not in self._entries
-        if is_new:
+    def detach(self, place: dict[str, Any], key: str) -> None:
+        """Keep the running process's changes of an entry from all others."""
+        if (id(place), key) not in self._entries:
             self.add(place, key, place.get(key, _MISSING))
-        return is_new
+
+    def share(self, place: dict[str, Any], key: str) -> None:
+        """Give the running process the shared value of an entry again, which must exist."""
+        if entry := self._entries.pop((id(place), key), None):
+            place[key] = entry[2]
 
     def exchange(self) -> None:
         """Put the process's values in place of the shared ones, or the other way round."""

@@ -64,6 +64,34 @@ log.setLevel("INFO")
 time.sleep(0.1)
 log.info(sys.argv[1])
 """,
+    "logging_from_a_dictionary": """
+import logging.config
+older = logging.getLogger("older")
+handlers = {"screen": {"class": "logging.StreamHandler"}}
+loggers = {"named": {"handlers": ["screen"], "propagate": sys.argv[1] == "one"}}
+root = {"handlers": ["screen"]}
+logging.config.dictConfig({"version": 1, "handlers": handlers, "loggers": loggers, "root": root})
+newer = logging.getLogger("newer")
+time.sleep(0.1)
+for log in older, newer, logging.getLogger("named"):
+    log.error(log.name)
+""",
+    "own_log_file": """
+import logging.config
+file = {"class": "logging.FileHandler", "filename": sys.argv[1] + ".log", "mode": "w"}
+logging.config.dictConfig({"version": 1, "handlers": {"file": file}, "root": {"handlers": ["file"]}})
+time.sleep(0.1)
+logging.error("written")
+print(os.path.getsize(file["filename"]))
+""",
+    "logger_of_a_library": """
+import kazoo.client
+logging.getLogger("kazoo").setLevel("INFO" if sys.argv[1] == "one" else "ERROR")
+time.sleep(0.1)
+print(kazoo.client.log.getEffectiveLevel())
+""",
+    "own_variables": "os.environ.setdefault('ROLE', sys.argv[1]); time.sleep(0.1); print(os.getenv('ROLE'))",
+    "wrapped_output": "import io; sys.stdout = io.TextIOWrapper(sys.stdout.buffer, 'utf-8'); print('Zoë')",
     "signal_handler": "signal.signal(signal.SIGTERM, print); print(signal.getsignal(signal.SIGTERM))",
     "bytes_and_text": "print('Zoë ✓', flush=True); sys.stdout.buffer.write(b'bytes')",
     "pickle": """

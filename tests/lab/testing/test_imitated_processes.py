@@ -1,6 +1,8 @@
 """These tests check that an imitated process does not hide a mistake that a real process would show."""
 # ruff: noqa: T201 (the tests read the output)
 
+import os
+import queue
 import time
 
 import pytest
@@ -45,3 +47,35 @@ def test_another_session_always_hears_that_a_paused_process_has_lost_its_znode(z
     pause_beyond_the_session(leaders)
 
     assert [event.type for event in events] == ["DELETED"] * len(leaders)
+
+
+def test_a_process_keeps_the_variables_of_its_start(zookeeper, monkeypatch):
+    processes = []
+    for name in "abc":
+        monkeypatch.setenv("POD_NAME", name)
+        processes.append(zookeeper.start(lambda: print(os.getenv("POD_NAME"))))
+    time.sleep(1)
+
+    assert [process.output for process in processes] == ["a\n", "b\n", "c\n"]
+
+
+def test_a_negative_sleep_is_an_error(zookeeper):
+    with pytest.raises(ValueError, match="non-negative"):
+        time.sleep(-0.1)
+
+
+def test_a_watch_cannot_stop_its_own_client(zookeeper):
+    def stop(_):
+        try:
+            client.stop()
+        except RuntimeError as error:
+            errors.put(str(error))
+
+    errors = queue.Queue()
+    client = KazooClient()
+    client.start()
+    client.exists("/quit", watch=stop)
+
+    zookeeper.client().create("/quit")
+
+    assert errors.get() == "cannot join current thread"
