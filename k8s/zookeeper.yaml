@@ -91,23 +91,30 @@ spec:
             # In MiB. A zkCli.sh started by kubectl exec counts towards the container's memory limit.
             - {name: ZK_CLIENT_HEAP, value: "64"}
           ports: [{name: client, containerPort: 2181}, {name: peer, containerPort: 2888}, {name: election, containerPort: 3888}]
+          # A busy node slows all servers at once, and can take many seconds only to start a probe's command. The
+          # timeouts are long, so that the probes do not take a whole working ensemble out of service.
+          startupProbe: # gives Java ten minutes to open its port before the other probes begin
+            tcpSocket: {port: client}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
           # Only a server in the quorum reports a mode. A server outside the quorum would still answer ruok.
           readinessProbe:
             exec:
-              command: [timeout, "2", bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && printf srvr >&3 &&
+              command: [timeout, "15", bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && printf srvr >&3 &&
                 grep -qE '^Mode: (leader|follower|standalone)' <&3"]
-            periodSeconds: 3
-            timeoutSeconds: 3
+            periodSeconds: 5
+            timeoutSeconds: 30
             failureThreshold: 2
-          # A server is restarted if it does not respond for a minute. It is also restarted if less than 1 MiB of its
-          # disk is free, because it deletes old snapshots when it starts. It is not restarted for lack of a quorum,
-          # because a restart would not help.
+          # A server is restarted if it does not respond for three minutes. It is also restarted if less than 1 MiB of
+          # its disk is free, because it deletes old snapshots when it starts. It is not restarted for lack of a
+          # quorum, because a restart would not help.
           livenessProbe:
             exec:
-              command: [timeout, "4", bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && printf ruok >&3 && grep -q imok <&3 &&
+              command: [timeout, "25", bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && printf ruok >&3 && grep -q imok <&3 &&
                 (( $(stat -f -c '%a*%S' /data) >> 20 ))"]
-            initialDelaySeconds: 20
-            timeoutSeconds: 5
+            periodSeconds: 30
+            timeoutSeconds: 30
             failureThreshold: 6
           resources:
             requests: {cpu: 50m, memory: 192Mi, ephemeral-storage: 16Mi}

@@ -9,6 +9,7 @@ from app import settings
 from app.mapreduce.uploads import MAX_CONCURRENT_UPLOADS
 from app.settings import WorkerSettings
 from app.web.health_probes import create_probe_app
+from lab.kubernetes.deploy import ROLLOUT_S
 from tests.conftest import ROOT
 from tests.k8s.manifests import (
     K8S,
@@ -320,7 +321,21 @@ def test_probe_commands_end_before_the_probe_timeout(objects):
                 limit, seconds = probe["exec"]["command"][:2]
                 assert limit == "timeout"
                 assert float(seconds) < probe["timeoutSeconds"]
-            assert probe["timeoutSeconds"] <= max(probe.get("periodSeconds", 10), 2)
+
+
+@pytest.mark.parametrize("name", ["readinessProbe", "livenessProbe"])
+def test_zookeeper_probes_wait_longer_than_the_servers_wait_for_each_other(zookeeper, name):
+    (server,) = containers(zookeeper)
+    variables = environment(server)
+    joining_s = int(variables["ZOO_INIT_LIMIT"]) * int(variables["ZOO_TICK_TIME"]) / 1000
+    assert float(server[name]["exec"]["command"][1]) > joining_s
+
+
+def test_zookeeper_may_start_for_as_long_as_make_deploy_waits(zookeeper):
+    (server,) = containers(zookeeper)
+    probe = server["startupProbe"]
+    assert ports_of(zookeeper)[probe["tcpSocket"]["port"]] == 2181
+    assert probe["periodSeconds"] * probe["failureThreshold"] >= ROLLOUT_S
 
 
 def test_every_variable_of_a_worker_is_read_by_the_code(app):
