@@ -76,6 +76,8 @@ async function perform(op, body) {
     told = error.body?.op ? error.body : { ending: inDoubt(error) ? "in doubt" : "refused", op, error: why(error), answered: [], acknowledged: [], stale: [] };
   }
   const both = told.full ? told : { full: told };
+  // A refusal does not wait for every live replica, so showing the fastest replies would blame the others.
+  if (both.full.ending === "refused") Object.assign(both.full, { answered: [], stale: [] });
   lit = Object.fromEntries(Object.entries(both).map(([row, one]) => [row, marks(one, row)]));
   litUntil = Math.max(both.full.counter ?? Infinity, newestOf(bench?.full ?? []));
   paint();

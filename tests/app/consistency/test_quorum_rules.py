@@ -275,8 +275,33 @@ def test_a_replica_with_garbage_does_not_vote():
 
     replicas = OneIsGarbage({**five(), 3: V2})
     assert Register(replicas, Quorum(), choose=InThisOrder()).read() == V2
-    with pytest.raises(TooFewReplicas, match=r"5 of 5 replicas are needed \(0 responded"):
+    with pytest.raises(TooFewReplicas, match="at least 1 is unavailable"):
         Register(replicas, Quorum(5, 1, 5)).read()
+
+
+@given(strong_quorums(), st.randoms(), st.booleans())
+def test_a_refusal_counts_only_dead_replicas(quorum, choose, writes):
+    indexes = range(1, quorum.n + 1)
+    need = max(quorum.r, quorum.w) if writes else quorum.r
+    dead = choose.sample(indexes, choose.randint(quorum.n - need + 1, quorum.n))
+    register = Register(Scripted(dict.fromkeys(indexes, V1), dead=dead), quorum, choose=choose)
+    with pytest.raises(TooFewReplicas) as refusal:
+        register.write(b"v2") if writes else register.read()
+    (count,) = re.findall(r"but (?:all|at least (\d)) ", str(refusal.value))
+    assert quorum.n - need < int(count or quorum.n) <= len(dead)
+    assert "respond" not in str(refusal.value)
+
+
+def test_a_refusal_at_the_deadline_counts_the_silent_replicas():
+    class OneIsSilent(Scripted):
+        def read(self, index, deadline):
+            eventlet.sleep(60 if index == 1 else 0)
+            return super().read(index, deadline)
+
+    register = register_over(OneIsSilent(five(), dead={4, 5}))
+    with pytest.raises(TooFewReplicas, match=r"2 responded, 2 unavailable.* 1 did not respond"):
+        register.read()
+    register.close()
 
 
 def test_a_replica_with_a_pending_request_is_asked_last():

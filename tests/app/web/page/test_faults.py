@@ -140,7 +140,8 @@ def test_read_with_too_few_replicas_is_refused_with_a_message(tab, cluster):
 
     tab.press("#quorum button[value=read]")
 
-    tab.says("#quorum-said", "read refused", "replicas are needed")
+    assert "replies from" not in tab.says("#quorum-said", "read refused", "3 are unavailable")
+    assert tab.page.locator(".replica.answered").count() == 0
 
 
 def test_upload_waits_for_five_workers_despite_a_classroom_setting(tab, cluster):
