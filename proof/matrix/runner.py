@@ -18,10 +18,12 @@ from eventlet import event
 from app._old_names import OldNames, old_name_of
 from app.checker.check_all_models import Finding, Guarantee, judge_all
 from app.checker.history import History, Recorder
+from app.checker.operation_descriptions import OperationFormatter
+from app.checker.stale_reads import unwritten_reads
 from app.cluster.election import create_election_znodes
 from app.concurrency import capture, run_all
 from app.demo.run_root import RunRoot
-from app.errors import InDoubt
+from app.errors import InDoubt, Unreachable
 from app.harness.faults import HEALED_BY, Fault
 from app.harness.operation_recording import OPERATION_ERRORS, recorded_read, recorded_write
 from app.harness.server_control import ServerControl, ServerControlError
@@ -218,6 +220,7 @@ class MatrixRow:
 
 
 ACTS = {"calm": "none", "storm": "standard"}
+_CONVERGENCE: Guarantee = "eventually convergent"
 
 
 @dataclass(frozen=True, slots=True)
@@ -272,7 +275,26 @@ def _check_history(name: str, act: str, row_history: History, servers: History) 
     operations = [operation for operation in row_history.operations if operation.key.partition("/")[0] == act]
     faults = [*row_history.faults, *servers.faults] if act == "storm" else []
     history = History.of([*operations, *faults])
-    return RowResult(named(name), ACTS[act], history, judge_all(history, together=True))
+    mechanism = named(name)
+    findings = judge_all(history, together=True)
+    if _CONVERGENCE in mechanism.promised:
+        findings[_CONVERGENCE] = _allow_for_lag(findings[_CONVERGENCE], history)
+    return RowResult(mechanism, ACTS[act], history, findings)
+
+
+def _allow_for_lag(convergence: Finding, history: History) -> Finding:
+    """Return "undecided" instead of a violation that a slow replica would explain.
+
+    Convergence has no deadline, so a stale read after a fixed pause does not refute it. A read of a value
+    that was never stored does.
+    """
+    if convergence.verdict != "violated":
+        return convergence
+    say = OperationFormatter(history.start_ns)
+    if any(any(unwritten_reads(operations, say)) for operations in history.by_key().values()):
+        return convergence
+    sentence = f"{convergence.sentence}; a slow replica may still have been catching up"
+    return replace(convergence, verdict="undecided", sentence=sentence)
 
 
 @contextmanager
@@ -295,8 +317,27 @@ def _set_up_rows(hosts: str, names: Sequence[str], place: SystemEnvironment) -> 
             raise InDoubt(
                 f"ZooKeeper stopped responding ({error!r}), so nothing was measured; try again"
             ) from error
+        except Unreachable as error:  # its message names a row's own link instead of the user's servers
+            raise Unreachable(_why_unreachable(hosts, owner)) from error
         finally:
             run_all(*(system.close for system in systems))
+
+
+def _why_unreachable(hosts: str, owner: Any) -> str:
+    """Compare a new connection with the open one of ``owner``. The rows must still hold their connections."""
+    with suppress(Unreachable), zk.session(hosts, session_timeout_s=10):
+        return (
+            f"a row was not ready in time, although ZooKeeper at {hosts} answers: "
+            "try again when the machine is less busy, or measure fewer --rows"
+        )
+    try:
+        zk.wait(owner.exists_async("/"), zk.Deadline(zk.CONNECT_DEADLINE_S))
+    except zk.NO_REPLY:
+        return f"ZooKeeper at {hosts} stopped responding, so nothing was measured; try again"
+    return (
+        f"ZooKeeper at {hosts} answers, but accepts no more connections. Its default limit is 60 for each "
+        "address, and all rows need about 120: set maxClientCnxns=200 on the servers, or run `unset ZK_HOSTS`"
+    )
 
 
 @contextmanager

@@ -139,7 +139,9 @@ def verdict(rows: Sequence[RowResult]) -> Verdict:
         if finding.operations
     ]
     if undecided:
-        return Verdict("in doubt", f"the checker could not decide: {', '.join(undecided)}")
+        remedy = "if the machine was busy, try again when it is idle"
+        cells = ", ".join(dict.fromkeys(undecided))
+        return Verdict("in doubt", f"the checker could not decide: {cells}; {remedy}")
     silent = [
         f"{row.mechanism.title}, {FAULTS[row.faults]}"
         for row in rows
