@@ -37,7 +37,7 @@ from lab.public_urls import (
     wsl_instructions,
     wsl_network,
 )
-from lab.workers import MIN_CLUSTER, Workers, WorkersError
+from lab.workers import MIN_CLUSTER, Workers, WorkersError, _upload_settings
 from lab.zookeeper.ensemble import Ensemble, EnsembleError
 
 READY_S = 120.0  # five workers need 6 s on two cores, but the machine may be busy
@@ -310,6 +310,7 @@ def _cluster(
             arguments.restart,
             classroom=find_spec("app.classroom") is not None,  # a copy may lack the teaching kit
             known_as=allowed_host_settings(filter(None, (forwarder.port, class_port)), os.environ)
+            | _upload_settings(arguments.workers)
             | {"CLASS_URL": next((url for url in for_class if "<" not in url), "")},
         )
         leadership = MasterWatcher(zk_hosts, lambda pod: forwarder.point_to(workers.port_of(pod)))

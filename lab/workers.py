@@ -54,6 +54,11 @@ def shared_environment(count: int) -> dict[str, str]:
     return {**passed_on, "BIND": "127.0.0.1", "MIN_NODES": os.environ.get("MIN_NODES") or least}
 
 
+def _upload_settings(count: int) -> dict[str, str]:
+    """Return the setting with which ``make lab`` needs three workers for an upload, as k8s/app.yaml does."""
+    return {"MIN_NODES": os.environ.get("MIN_NODES") or str(MIN_CLUSTER if count > 1 else count)}
+
+
 # Raised by a request that gets no response. The outcome of that request is unknown.
 NO_RESPONSE_ERRORS = (OSError, http.client.HTTPException)
 

@@ -26,7 +26,7 @@ from lab.simulated.real_time import PacedHub
 _TURN_S, _TELL_S = 0.015, 0.1
 # Timers follow each other within microseconds. Resting before each of them would cost more than running them.
 _SHORTEST_REST_S = 0.016
-_SETTINGS = {"MIN_NODES": "5", "MAX_UPLOAD_MIB": "32"}
+_SETTINGS = {"MIN_NODES": "3", "MAX_UPLOAD_MIB": "32"}
 
 
 class TabHub(PacedHub):

@@ -279,6 +279,17 @@ def test_min_nodes_is_chosen_from_the_number_of_workers(monkeypatch, count, need
         assert first._environment["MIN_NODES"] == needed
 
 
+@pytest.mark.slow
+@pytest.mark.linux("/proc")
+def test_a_larger_lab_needs_only_three_workers_for_an_upload():
+    require_zookeeper()
+    with supervisor() as opened:
+        running = Running(opened.start("up", *SMALL, "--workers", "4", "--json"))
+        environ = Path(f"/proc/{running.announced['workers'][0]['pid']}/environ").read_bytes()
+        running.end()
+    assert b"MIN_NODES=3" in environ.split(b"\0")
+
+
 def test_missing_worker_command_is_an_error():
     with GuardedDirectory() as directory:
         group = Workers(2, "nowhere:1", directory, print, command=("/nowhere/python",))
