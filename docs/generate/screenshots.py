@@ -1,7 +1,7 @@
 """This module implements ``make screenshots``, which captures each lesson step for docs/guides/lab.md.
 
 It starts five real workers, opens the web UI in Debian's Chromium, and presses the buttons that a class
-would press.
+would press. With ``--readme`` it takes the README's picture instead, which needs empty servers too.
 """
 
 import io
@@ -16,6 +16,7 @@ from app._old_names import OldNames
 from app._project.folders import TOP
 from lab.master_proxy import Forwarder
 from lab.up import MasterWatcher
+from lab.workers import FULL_CLUSTER, _upload_settings
 from proof.bench.cluster import BenchmarkCluster
 from proof.common import chromium as browser
 from tests.app.classroom.live.test_lesson import SEEN
@@ -24,7 +25,7 @@ FOLDER = TOP / "docs" / "screenshots"
 TIMEOUT_MS = 60_000
 SIZES = ((1366, 768), (1920, 1080))
 _LARGE_STEP = 2  # the page links to every step in the first size, and shows this one in the second
-COLOURS = 96  # a palette image has a tenth of the size, with no noticeable loss
+COLOURS = 256  # a palette image is much smaller, with no noticeable loss
 
 
 class ScreenshotSession:
@@ -48,7 +49,9 @@ class ScreenshotSession:
 def save_screenshot(page: Page, name: str, *, whole: bool = False) -> None:
     """Save the viewport, or the entire page if ``whole`` is true, as a PNG file in docs/screenshots."""
     data = page.screenshot(full_page=whole)
-    picture = Image.open(io.BytesIO(data)).convert("RGB").quantize(COLOURS, dither=Image.Dither.NONE)
+    picture = Image.open(io.BytesIO(data)).convert("RGB")
+    # The default method drops rare colours, such as that of a dead pod's badge.
+    picture = picture.quantize(COLOURS, Image.Quantize.MAXCOVERAGE, kmeans=1000, dither=Image.Dither.NONE)
     picture.save(FOLDER / f"{name}.png", optimize=True)
     print(f"docs/screenshots/{name}.png")
 
@@ -90,6 +93,29 @@ def take_screenshots(studio: ScreenshotSession) -> None:
     page.close()
 
 
+def _write_value(page: Page, value: str) -> None:
+    page.fill("#value", value)
+    page.click("#quorum button[value=write]")
+    wait_for_text(page, "#quorum-said", "wrote", value)
+
+
+def _capture_dead_pod(studio: ScreenshotSession) -> None:
+    """Crash the master, and capture a write and a job that succeed without it."""
+    page = studio.open(SIZES[0])
+    _write_value(page, "red")
+    page.select_option("#fault-time", "0")
+    page.click(f"#cards button[aria-label='crash {studio.cluster.who('master').pod}']")
+    page.wait_for_selector(".card.gone")
+    wait_for_text(page, "#cards", "master", "backup")
+    page.click("#sample-picture")
+    wait_for_text(page, "#job-state", "Done in")
+    _write_value(page, "blue")
+    page.mouse.move(0, 0)
+    page.wait_for_timeout(3000)  # pictures load, and the checker reports
+    save_screenshot(page, "dead-pod")
+    page.close()
+
+
 def main() -> int:
     """Start the cluster on ``ZK_HOSTS`` and take the screenshots. Return 0, or 2 if there is no browser."""
     hosts, program = os.environ["ZK_HOSTS"], browser.find_chromium()
@@ -97,13 +123,15 @@ def main() -> int:
         print(browser.REMEDY, file=sys.stderr)
         return 2
     FOLDER.mkdir(parents=True, exist_ok=True)
+    os.environ.update(_upload_settings(FULL_CLUSTER))
+    capture = _capture_dead_pod if "--readme" in sys.argv else take_screenshots
     with BenchmarkCluster.started(hosts, classroom=True) as cluster, Forwarder(0) as forwarder:
         leadership = MasterWatcher(hosts, lambda pod: forwarder.point_to(cluster.workers.port_of(pod)))
         with leadership, sync_playwright() as playwright:
             chromium = browser.launch(playwright, program)
             studio = ScreenshotSession(chromium, f"http://127.0.0.1:{forwarder.port}", cluster)
             studio.cluster.settled()
-            take_screenshots(studio)
+            capture(studio)
             chromium.close()
     return 0
 
