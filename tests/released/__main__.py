@@ -10,6 +10,7 @@ import io
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -113,6 +114,9 @@ def main():
             record_grading(Path(code), folder, store["programs"]["homework/quorum.py"])
         if Path(code, "lab", "scenarios").is_dir():  # since 14.0
             record_scenarios(Path(code), folder)
+        if (roles := Path(code, "docs", "examples", "roles.py")).is_file():  # since 16.0
+            folder.joinpath("examples").mkdir(exist_ok=True)
+            shutil.copy(roles, folder / "examples" / f"{roles.name}.txt")  # the suffix keeps formatters away
     folder.joinpath("store.json").write_text(json.dumps(store, separators=(",", ":")) + "\n")
     return 0
 
@@ -122,7 +126,7 @@ def recorded(code, hosts, den):
     programs = taught(code)
     job = job_in(programs["job.py"])
     code.joinpath("app", "jobs", f"{job}.py").write_text(programs["job.py"])
-    command = ["sh", "-c", f"cd {code} && exec {sys.executable} -m app"]
+    command = ["sh", "-c", f"cd {shlex.quote(str(code))} && exec {shlex.quote(sys.executable)} -m app"]
     with Workers(5, hosts, den, print_to_stderr, command=command) as workers:
         cluster = Cluster(workers, hosts)
         cluster.settle()

@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from tests.commands import ROOT, python, surroundings
-from tests.released import RELEASES, recorded
+from tests.released import HERE, RELEASES, recorded
 
 FILES = [
     (release, name)
@@ -16,7 +16,10 @@ FILES = [
     if name.startswith("tests/")
 ]
 # The term-project page shows these tests as examples of a failure.
-MEANT_TO_FAIL = {("15.0", "tests/test_term_project.py"): {"test_counter"}}
+MEANT_TO_FAIL = {
+    ("15.0", "tests/test_term_project.py"): {"test_counter"},
+    ("16.0", "tests/test_term_project.py"): {"test_counter"},
+}
 
 
 def test_the_tests_of_15_0_are_recorded():
@@ -28,6 +31,8 @@ def test_the_tests_of_15_0_are_recorded():
 def test_an_earlier_releases_tests_keep_their_outcomes(release, name, tmp_path):
     for script in ROOT.glob("demo_*.py"):
         shutil.copy(script, tmp_path)
+    for example in HERE.glob(f"{release}/examples/*.txt"):
+        shutil.copy(example, tmp_path / example.stem)
     (tmp_path / "test_recorded.py").write_text(recorded(release)["programs"][name], encoding="utf-8")
     options = ("-p", "lab._testing.plugin", "--zookeeper", "simulated", "--junitxml", "report.xml")
     variables = surroundings("PYTEST_ADDOPTS") | {"PYTHONPATH": os.fspath(ROOT)}
