@@ -5,7 +5,9 @@ Any command that is printed as advice must work when the user types it.
 
 import argparse
 import os
+import shlex
 import shutil
+import subprocess
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -66,9 +68,14 @@ def is_clone() -> bool:
 
 
 def python_command() -> str:
-    """Return the path of this Python interpreter, relative to the working directory if it is inside it."""
+    """Return this Python interpreter as a user types it, relative to the working directory if it is in it."""
     path, cwd = Path(sys.executable), Path.cwd()
-    return str(path.relative_to(cwd) if cwd in path.parents else path)
+    return _quoted(path.relative_to(cwd) if cwd in path.parents else path)
+
+
+def _quoted(path: Path) -> str:
+    """Return a path as one word of a command line."""
+    return subprocess.list2cmdline([path]) if os.name == "nt" else shlex.quote(str(path))
 
 
 def packages_remedy(name: str) -> str:
@@ -81,7 +88,7 @@ def packages_remedy(name: str) -> str:
             f"run `{command_hint(name)}`, which installs the packages into .venv, or `pip install -r "
             "requirements.txt`"
         )
-    return f"run `{python_command()} -m pip install -r {TOP / 'requirements.txt'}`"
+    return f"run `{python_command()} -m pip install -r {_quoted(TOP / 'requirements.txt')}`"
 
 
 def installed_command() -> str:
@@ -93,7 +100,7 @@ def installed_command() -> str:
     if found is None or shutil.which(COMMAND_NAME) is not None:
         return COMMAND_NAME
     script = Path(found).with_suffix("")
-    return str(script.relative_to(Path.cwd()) if Path.cwd() in script.parents else script)
+    return _quoted(script.relative_to(Path.cwd()) if Path.cwd() in script.parents else script)
 
 
 def in_a_pod() -> bool:

@@ -3,7 +3,8 @@
 The environment is up to date if its stamp file names the Python version that runs in it and the hash of
 the current requirements files. An upgraded or removed Python and a changed requirements file are therefore
 detected, regardless of file dates. The packages must also be present, because another tool may have
-removed them. The user's settings for Python and pip are ignored, except those for package sources.
+removed them. An environment that was moved or copied is repaired in place, so it keeps its packages and needs
+no network. The user's settings for Python and pip are ignored, except those for package sources.
 
 Do not use new syntax in this file. Older Pythons must be able to run it, to report which version is needed.
 """
@@ -20,6 +21,7 @@ import hashlib
 import os
 import re
 import select
+import shlex
 import shutil
 import subprocess
 import sys
@@ -73,6 +75,15 @@ sys.modules["app"] = types.ModuleType("app")
 sys.modules["app"].__path__ = [top + "/app"]
 from lab.check import main
 sys.exit(main(sys.argv[1:]))"""
+_WRITE_ACTIVATE_SCRIPTS = """import sys, venv
+builder = venv.EnvBuilder()
+builder.setup_scripts(builder.ensure_directories(sys.argv[1]))"""
+# The first lines of an installed command name its Python. pip and uv use the second form if the path is long
+# or has a space.
+_LAUNCHER = re.compile(
+    rb"#!(?P<plain>/.*/python[\d.]*)\n"
+    rb"|#!/bin/sh\n'''exec' (?P<quoted>.*/python[\d.]*['\"]?) \"\$0\" \"\$@\"\n' '''\n"
+)
 OFFLINE = ("Connection", "Temporary failure", "timed out", "Retrying", "getaddrinfo")  # in pip's output
 CONSENT_VARIABLE = "INSTALL_SYSTEM_PACKAGES"
 CONSENT_TIMEOUT_S = 60.0
@@ -132,6 +143,10 @@ def prepare(venv: Path, wanted: str) -> None:
             f"{venv} does not contain Python {format_version(OLDEST)} to {format_version(NEWEST)}: "
             "delete that folder, then run the command again"
         )
+    _add_project_to_path(venv)
+    if _has_moved(venv):
+        say(f"{venv} was created in another folder; updating its paths")
+        _update_paths(venv)
     what = " ".join(DEMO) if wanted == "demo" else SETS[wanted][-1]
     say(f"installing {what} into {venv}: up to {MEGABYTES[wanted]} MB to download")
     install(python, wanted)
@@ -140,10 +155,62 @@ def prepare(venv: Path, wanted: str) -> None:
             f"{venv} still lacks {missing}, although pip reported no error: delete that folder, then run "
             "the command again"
         )
-    # This lets a script import app even in isolated mode (-I, PYTHONSAFEPATH).
-    for site in [*venv.glob("lib/python*/site-packages"), *venv.glob("Lib/site-packages")]:
-        (site / "k8s_zk_template.pth").write_text(f"{TOP}\n", encoding="utf-8")
     stamp(venv, wanted).write_text(fingerprint(version, wanted), encoding="utf-8")
+
+
+def _add_project_to_path(venv: Path) -> None:
+    """Let a script import app even in isolated mode (-I, PYTHONSAFEPATH).
+
+    The .pth file is ASCII, because Python 3.11 reads it in the encoding of the locale.
+    """
+    for site in [*venv.glob("lib/python*/site-packages"), *venv.glob("Lib/site-packages")]:
+        if TOP in site.resolve().parents:
+            line = os.path.relpath(TOP, site.resolve())
+        else:
+            line = f"import os, sys; sys.path.append(os.fsdecode({os.fsencode(TOP)!r}))"
+        (site / "k8s_zk_template.pth").write_text(f"{line}\n", encoding="ascii")
+
+
+def _has_moved(venv: Path) -> bool:
+    """Return whether the environment's activate script or one of its commands names another folder."""
+    if os.name == "nt" or not (venv / "pyvenv.cfg").is_file():
+        return False
+    return _activates_another_folder(venv) or bool(_commands_of_another_folder(venv))
+
+
+def _activates_another_folder(venv: Path) -> bool:
+    """A shell reads the script, because each version of Python quotes the path in its own way."""
+    words = ["/bin/sh", "-c", '. "$1" >&2; printf %s "$VIRTUAL_ENV"', "sh", str(venv / "bin" / "activate")]
+    output = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, check=False).stdout
+    return bool(output) and Path(os.fsdecode(output)).resolve() != venv.resolve()
+
+
+def _commands_of_another_folder(venv: Path) -> list[Path]:
+    """Return the installed commands, such as pytest, that start a Python outside the environment."""
+    found = []
+    for command in venv.glob("bin/*"):
+        if command.is_symlink() or not command.is_file():
+            continue
+        with command.open("rb") as file:
+            launcher = _LAUNCHER.match(file.read(8192))
+        if launcher is None:
+            continue
+        python = os.fsdecode(launcher["plain"] or launcher["quoted"])
+        if python.startswith(("'", '"')):
+            python = shlex.split(python)[0]
+        if Path(python).parent.resolve() != command.parent.resolve():
+            found.append(command)
+    return found
+
+
+def _update_paths(venv: Path) -> None:
+    """Make the commands and the activate scripts of a moved or copied environment name its current folder."""
+    python = python_of(venv.resolve())
+    launcher = os.fsencode(f"#!/bin/sh\n'''exec' {shlex.quote(python)} \"$0\" \"$@\"\n' '''\n")
+    for command in _commands_of_another_folder(venv):
+        command.write_bytes(launcher + _LAUNCHER.sub(b"", command.read_bytes(), count=1))
+    if why := output_if_failed([python, "-I", "-c", _WRITE_ACTIVATE_SCRIPTS, str(venv.resolve())]):
+        raise SetupError(f"cannot update {venv} ({why[-1]}): delete that folder, then run the command again")
 
 
 def lock_exclusively(file: int) -> None:
@@ -168,6 +235,7 @@ def is_up_to_date(venv: Path, wanted: str) -> bool:
         and any(
             stamp(venv, name).read_text(encoding="utf-8") == fingerprint(version, name) for name in including
         )
+        and not _has_moved(venv)
         and not missing_modules(python_of(venv), wanted)
     )
 
@@ -194,7 +262,7 @@ def fingerprint(version: tuple[int, ...], name: str) -> str:
     for file in {"dev": LISTS[:2], "docs": LISTS}.get(name, LISTS[:1]):
         digest.update((TOP / file).read_bytes())
     digest.update(" ".join(SETS[name]).encode())
-    return f"Python {format_version(version)}, lists {digest.hexdigest()}, folder {TOP}\n"
+    return f"Python {format_version(version)}, lists {digest.hexdigest()}, folder {os.fsencode(TOP)!r}\n"
 
 
 def stamp(venv: Path, name: str) -> Path:

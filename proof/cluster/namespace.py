@@ -198,7 +198,7 @@ def _build_image(context: str, image: str, interrupts: Interrupts, later: Callab
         )
     later(f"docker rmi {image}")
     # The label makes the image unique, because containerd removes an image together with all of its names.
-    _run_command(f"docker build --label build={image} -t {image} {TOP}", interrupts)
+    _run_command(f"docker build --label build={image} -t {image} {shlex.quote(str(TOP))}", interrupts)
     if kind != context:
         for node in run(["kind", "get", "nodes", "--name", kind], interrupts).output.split():
             later(f"docker exec {node} crictl rmi {image}")

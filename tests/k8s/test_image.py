@@ -2,6 +2,7 @@
 
 import filecmp
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -191,7 +192,8 @@ def test_seed_gives_the_same_run_on_the_host_and_in_the_image(engine, image, tmp
         demo = f"{python} -W ignore $demo --simulated --seed 5 --operations 40 --history {folder}/$demo.jsonl"
         return f"{worlds}; for demo in demo_*.py; do {demo} > {folder}/$demo.txt; done"
 
-    subprocess.run(["sh", "-ec", played(sys.executable, str(here))], cwd=ROOT, timeout=300, check=True)
+    on_the_host = played(shlex.quote(sys.executable), shlex.quote(str(here)))
+    subprocess.run(["sh", "-ec", on_the_host], cwd=ROOT, timeout=300, check=True)
     run(
         engine, image, "sh", "-ec", played("python3", "/there"),
         volumes=[f"{ROOT}:/src:ro", f"{there}:/there"], working_dir="/src", mem_limit="4g",

@@ -91,7 +91,7 @@ def test_docker_command_is_asked_when_the_sdk_is_missing(monkeypatch):
 
 
 def test_all_lines_are_printed_on_windows():
-    result = on_windows("-m", "lab", "check")
+    result = on_windows("-m", "lab", "check", encoding="cp1252")  # the path of Python may have an accent
     assert (result.stdout.count("\n"), result.stderr) == (7, "")
     assert f"{check.NO_SERVERS}: {WSL_HINT}" in result.stdout
 

@@ -1,5 +1,6 @@
 """These tests check the usage errors, startup messages and signal handling of `python -m proof`."""
 
+import shlex
 import signal
 import sys
 from functools import partial
@@ -20,8 +21,8 @@ STATUS_ELSEWHERE = {"matrix": 3, "bench": 3, "chaos": 2}
     ("command", "cause"),
     [
         ("matrix --rows gossip", "'gossip'"),
-        (f"matrix --html {__file__}", "--html"),
-        (f"matrix --html {__file__}/pages", "Not a directory"),
+        (f"matrix --html {shlex.quote(__file__)}", "--html"),
+        (f"matrix --html {shlex.quote(__file__)}/pages", "Not a directory"),
         ("matrix --seed x", "'x'"),
         ("chaos --minutes 0", "0.1 to 1,440"),
         ("chaos --minutes soon", "'soon'"),
@@ -45,7 +46,7 @@ STATUS_ELSEWHERE = {"matrix": 3, "bench": 3, "chaos": 2}
 )
 def test_bad_usage_is_one_line_before_any_server_is_started(command, cause, capfd):
     with pytest.raises(SystemExit) as ended:
-        sys.exit(main(command.split()))
+        sys.exit(main(shlex.split(command)))
     output = capfd.readouterr().err
     assert (ended.value.code, output.count("\n")) == (2, 1)
     assert cause in output

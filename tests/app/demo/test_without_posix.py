@@ -16,11 +16,11 @@ USAGE, UNREACHABLE = 2, 3
 WHOLE = pytest.mark.slow
 
 
-def on_windows(*command, typed=""):
+def on_windows(*command, typed="", encoding="utf-8"):
     """Run a Python command with the limits of Windows, which sitecustomize.py imitates."""
     places = os.pathsep.join(map(str, (Path(__file__).parent / "as_on_windows", ROOT)))
     environ = {**os.environ, "PYTHONPATH": places, "ZK_HOSTS": ""}
-    return python(*command, env=environ, input=typed, encoding="utf-8", timeout=230)
+    return python(*command, env=environ, input=typed, encoding=encoding, timeout=230)
 
 
 @WHOLE

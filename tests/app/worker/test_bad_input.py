@@ -80,7 +80,7 @@ def test_each_mistake_has_its_status_and_one_plain_sentence(cluster):
         *((sent(half(kind)), 422, "truncated or damaged") for kind in ("TIFF", "PNG", "JPEG")),
         (sent(huge()), 422, "100"),
         (sent(moving()), 422, "3 pictures"),
-        (sent(as_file(noise(20, 20)), job="../equalize"), 400, "equalize, wordcount"),
+        (sent(as_file(noise(20, 20)), job="../equalize"), 400, "equalize", "wordcount"),
     ):
         refused(cluster.ask("/upload", "POST", **request), status, *words)
 

@@ -1,0 +1,88 @@
+"""These tests check that the virtual environment works in any folder, also after a move or a copy.
+
+The environment and pip are real. pip installs one small wheel, which provides the command ``where``.
+"""
+
+import os
+import shutil
+import sys
+import zipfile
+
+import pytest
+
+from lab import check, prepare
+from tests.commands import ended, python, surroundings
+
+pytestmark = pytest.mark.slow
+
+WHEEL = {
+    "where.py": "import sys, app\ndef main(): print(sys.prefix, app.__file__, sep='\\n')\n",
+    "where-1.dist-info/METADATA": "Metadata-Version: 2.1\nName: where\nVersion: 1\n",
+    "where-1.dist-info/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
+    "where-1.dist-info/entry_points.txt": "[console_scripts]\nwhere = where:main\n",
+    "where-1.dist-info/RECORD": "",
+}
+
+
+@pytest.fixture
+def make_setup(monkeypatch):
+    """Return a function that does what `make setup` does in a folder, but installs nothing."""
+    monkeypatch.setattr(prepare, "install", lambda python, wanted: None)
+    monkeypatch.setattr(prepare, "missing_modules", lambda python, wanted: "")
+
+    def run(top, venv):
+        monkeypatch.setattr(prepare, "TOP", top)
+        assert prepare.main([str(venv), "all"]) == 0
+
+    return run
+
+
+def create_project(top, venv):
+    top.mkdir()
+    (top / "app.py").touch()
+    (top / "requirements.txt").touch()
+    with zipfile.ZipFile(top / "where-1-py3-none-any.whl", "w") as wheel:
+        for name, text in WHEEL.items():
+            wheel.writestr(name, text)
+    prepare.create_venv(venv, sys.executable, own_pip=False)
+    install = ("--python", prepare.python_of(venv), "install", "--no-index", wheel.filename)
+    python("-m", "pip", "--isolated", *install, check=True)
+
+
+def used_after_activation(venv):
+    """Return the environment and the module app that a command uses, in the locale without accents."""
+    variables = surroundings("PYTHONPATH") | {"LC_ALL": "C"}
+    command = ("sh", "-c", ". bin/activate && where")
+    process = ended(*command, cwd=venv, env=variables, encoding="utf-8")
+    assert process.stderr == ""
+    return process.stdout.splitlines()
+
+
+@pytest.mark.parametrize(("old", "new"), [("download", "Zoé's Course"), ("My Course é", "course")])
+@pytest.mark.parametrize("how", ["moved", "copied"])
+def test_the_commands_use_the_new_folder(old, new, how, make_setup, tmp_path):
+    old, new = tmp_path / old, tmp_path / new
+    create_project(old, old / ".venv")
+    make_setup(old, old / ".venv")
+    shutil.copytree(old, new, symlinks=True)
+    if how == "moved":
+        shutil.rmtree(old)
+
+    make_setup(new, new / ".venv")
+
+    assert used_after_activation(new / ".venv") == [os.fspath(new / ".venv"), os.fspath(new / "app.py")]
+    assert prepare.is_up_to_date(new / ".venv", "all")
+
+
+def test_an_environment_elsewhere_finds_a_project_with_an_accent(make_setup, tmp_path):
+    top = tmp_path / "My Course é"
+    create_project(top, tmp_path / "venv")
+    make_setup(top, tmp_path / "venv")
+    assert used_after_activation(tmp_path / "venv")[1] == os.fspath(top / "app.py")
+
+
+def test_make_check_reports_a_moved_environment(make_setup, tmp_path):
+    create_project(tmp_path / "course", tmp_path / "old")
+    make_setup(tmp_path / "course", tmp_path / "old")
+    moved = (tmp_path / "old").rename(tmp_path / "new")
+    assert "paths" in check.check_packages(moved).remedy
