@@ -4,6 +4,7 @@ lab/_testing/servers.py chooses and starts the servers.
 """
 
 import os
+import signal
 import socket
 import time
 import uuid
@@ -26,7 +27,7 @@ from app.zookeeper.environment import current_environment
 from app.zookeeper.fault_injection_link import Link
 from lab._testing import servers as zookeeper_servers
 from lab._testing.run_request import SERVER_PLUGIN
-from tests import parts, scheduling, simulated_run
+from tests import parts, scheduling, simulated_run, time_limit
 from tests.chromium import axe, browser
 from tests.commands import ROOT
 from tests.expected_output import expected
@@ -61,10 +62,15 @@ STEADY_SESSION_S = 10.0
 
 def pytest_configure(config: pytest.Config) -> None:
     """Add the plugins, and choose the Hypothesis profile, which --hypothesis-profile overrides later."""
-    settings.load_profile("few" if parts.is_fast_run(config) else "many")
+    usual_profile = "few" if parts.is_fast_run(config) else "many"
+    settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", usual_profile))
     config.pluginmanager.register(scheduling)
-    # The time of a second pytest process, which the fixture zookeeper starts, already counts for its parent.
-    if (times := os.environ.get("TEST_TIMES")) and not config.pluginmanager.has_plugin(SERVER_PLUGIN):
+    # The fixture's second pytest process has its own time limit, and its time already counts for its parent.
+    if config.pluginmanager.has_plugin(SERVER_PLUGIN):
+        return
+    if hasattr(signal, "setitimer"):
+        config.pluginmanager.register(time_limit)
+    if times := os.environ.get("TEST_TIMES"):
         config.pluginmanager.register(FileTimer(Path(times)))
 
 
