@@ -31,13 +31,11 @@ endif
 demo: ready-demo   ## Run the three scripts on real or simulated servers, or one script (OPTIONS=hard)
 
 # Tests mostly wait for sessions to expire or servers to start, so four files run at once even on two cores.
-# The sources are compiled first, because hundreds of processes import them.
-# Only a test that raises InconclusiveRunError (tests/inconclusive.py) is run again; a violation never is.
-TESTS = $(PY) -m compileall -q app lab proof tests docs *.py && $(PY) -m pytest -n 4 --dist loadfile --no-loadscope-reorder \
-  --part all -o zookeeper_prefer_java=true --reruns 2 --only-rerun "^InconclusiveRunError:"
+TESTS = $(PY) -m pytest -n 4 --dist loadfile --no-loadscope-reorder -o zookeeper_prefer_java=true
 
-test: ready-dev   ## Run the fast tests (about 3 minutes); tests that need real servers are skipped if there are none
-	@$(TESTS) -m "not slow" $(PYTEST)
+test: $(if $(PYTEST),ready-dev,ready-all)   ## Run the fast tests of the scripts, the protocols, the worker and the manifests (about 2 minutes)
+	@# PYTEST may name a test of the teaching kit, which needs the development packages.
+	@$(TESTS) -o fast_only=true $(if $(PYTEST),$(RERUNS) $(PYTEST))
 
 # Status 1 means that a prerequisite is missing, which make should not report as its own error.
 check:   ## Check the prerequisites (Python, ZooKeeper, Docker, minikube) without changing anything
@@ -108,12 +106,18 @@ pagebench: ready-dev   ## Benchmark the web UI: event latency, CPU use and brows
 
 ##@ Working on the project
 
-quick: ready-all   ## Run the fast tests of the scripts, the protocols and the checker, and then the three scripts
+# Earlier releases documented this target.
+quick: ready-all
 	@$(PY) -m pytest -q -n 2 -m "not slow" --zookeeper simulated tests/scripts tests/app/consistency tests/app/checker
 	@$(PY) -m lab demo
 
-test-all: ready-docs   ## Run all tests (about 35 minutes); tests that need Docker or Chromium are skipped without them
-	@$(TESTS) $(PYTEST)
+# Only a test that raises InconclusiveRunError (tests/inconclusive.py) is run again; a violation never is.
+RERUNS = --reruns 2 --only-rerun "^InconclusiveRunError:"
+
+# The sources are compiled first, because hundreds of processes import them.
+test-all: ready-docs   ## Run all tests (about 50 minutes); tests that need Docker or Chromium are skipped without them
+	@$(PY) -m compileall -q app lab proof tests docs *.py
+	@$(TESTS) --part all $(RERUNS) $(PYTEST)
 
 lint: ready-docs wheels   ## Check the Python code with ruff, mypy and import-linter, and run make wheels (about a minute)
 	@$(VENV)/bin/ruff check .

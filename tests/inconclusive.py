@@ -1,9 +1,9 @@
 """This module defines the one failure after which a test is run again.
 
 On a busy machine a run on real servers can end without a verdict: too few operations succeeded, or a reply
-came too late. Such a run shows nothing, so `make test` repeats the test, at most twice. The decision depends
-on the exception's type and never on its message, because the output of a run that found a violation may
-contain the words "in doubt" too.
+came too late. Such a run shows nothing, so `make test-all` repeats the test, at most twice. The decision
+depends on the exception's type and never on its message, because the output of a run that found a violation
+may contain the words "in doubt" too.
 """
 
 

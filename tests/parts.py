@@ -3,6 +3,7 @@
 Plain ``pytest`` runs the fast tests of the template, and so does ``pytest .`` in the project's folder.
 ``--part NAME`` runs all tests of one part. A run that names files, or selects tests with ``-m`` or ``-k``, is
 not limited to a part. ``--lf`` and ``--ff`` add the last failures of every part to a plain run.
+The tests of a plain run have the marker ``by_default``, so that CI can run the others after ``make test``.
 
 PYTEST_DONT_REWRITE: other modules import this one before pytest registers it.
 """
@@ -86,12 +87,25 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         choices=(*PARTS, "all"),
         help="run the tests of this part, including the slow ones (default: the template's fast tests)",
     )
+    parser.addini("fast_only", "leave out the slow tests of a selection too, unless -m is given", type="bool")
 
 
-def pytest_report_header(config: pytest.Config) -> str | None:
+@pytest.hookimpl(tryfirst=True)
+def pytest_configure(config: pytest.Config) -> None:
+    """Apply the setting ``fast_only``, before other plugins ask whether this is a fast run."""
+    config.addinivalue_line("markers", "by_default: added to each test that plain pytest and `make test` run")
+    if config.getini("fast_only") and not is_plain_run(config) and not config.option.markexpr:
+        config.option.markexpr = "not slow"
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    """Say what a plain run has left out."""
     if is_plain_run(config) and not _added_failures(config):
-        return "Running the template's fast tests. For other tests, name a file or a folder, or use --part."
-    return None
+        terminalreporter.write_line(
+            "Left out: the slow tests, and the tests of the teaching kit, the fixture,"
+        )
+        terminalreporter.write_line("the documentation and the tools. `make test-all` runs all tests.")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -115,6 +129,9 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker("slow")
     elif item.get_closest_marker("slow"):
         item.add_marker("whole")
+    is_template = part_of(Path(item.nodeid.partition("::")[0])) == "template"
+    if is_template and not (item.get_closest_marker("slow") or item.get_closest_marker("browser")):
+        item.add_marker("by_default")
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -124,10 +141,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     kept = []
     deselected = []
     for item in items:
-        is_left_out = item.get_closest_marker("slow") or item.get_closest_marker("browser")
-        # The file of a failure may belong to another part.
-        is_template = part_of(Path(item.nodeid.partition("::")[0])) == "template"
-        is_kept = (is_template and not is_left_out) or _has_failed(item)
+        is_kept = item.get_closest_marker("by_default") or _has_failed(item)
         (kept if is_kept else deselected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = kept

@@ -1,4 +1,4 @@
-"""This helper keeps the cheap cases of a parametrized test in ``make test``, and leaves out the others."""
+"""This helper keeps the cheap cases of a parametrized test fast, and marks the others as slow."""
 
 import pytest
 

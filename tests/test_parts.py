@@ -1,11 +1,12 @@
 """These tests check which tests a command runs, and that the parts of CI together run all of them."""
 
+import functools
 import re
 
 import pytest
 import yaml
 
-from tests.commands import ROOT, python
+from tests.commands import ROOT, ended, python, surroundings
 from tests.parts import FOLDERS, PARTS
 
 TESTS = """
@@ -24,18 +25,26 @@ def test_slow(): pass
 def test_old_marker(): pass
 """
 SAMPLE_FOLDERS = (*FOLDERS, "tests/new", "tests/app/new")
+MAKE_TEST = ("-o", "fast_only=true")
 
 
 @pytest.fixture(scope="module")
-def selected(tmp_path_factory):
-    """Return a function that lists a command's tests as (folder, name), with TESTS in every folder."""
+def project(tmp_path_factory):
+    """A project with TESTS in every folder."""
     project = tmp_path_factory.mktemp("project")
     (project / "pytest.ini").write_text("[pytest]\ntestpaths = tests\n", encoding="utf-8")
     for number, folder in enumerate(SAMPLE_FOLDERS):
         (project / folder).mkdir(parents=True, exist_ok=True)
         (project / folder / f"test_{number}.py").write_text(TESTS, encoding="utf-8")
     (project / "tests/conftest.py").write_bytes((ROOT / "tests/parts.py").read_bytes())
+    return project
 
+
+@pytest.fixture(scope="module")
+def selected(project):
+    """Return a function that lists a command's tests as (folder, name)."""
+
+    @functools.cache
     def collect(*arguments):
         options = ("--collect-only", "-q", "--disable-warnings", "--disable-plugin-autoload")
         output = python("-m", "pytest", *options, *arguments, cwd=project, check=True).stdout
@@ -72,6 +81,31 @@ def test_all_tests_of_a_named_folder_run(selected):
 )
 def test_a_marker_selects_from_all_parts(selected, marker, names):
     assert set(selected("-m", marker)) == {(folder, name) for folder in SAMPLE_FOLDERS for name in names}
+
+
+def test_ci_runs_every_test_once(selected):
+    rest = re.search(r"selection=\"-m '(.+?)'", (ROOT / ".ci/run").read_text(encoding="utf-8"))[1]
+    assert sorted(selected(*MAKE_TEST) + selected("-m", rest)) == sorted(selected("--part", "all"))
+
+
+@pytest.mark.parametrize(
+    ("arguments", "names"),
+    [(["tests/docs"], ["fast", "page"]), (["tests/docs", "-m", "slow"], ["slow", "old_marker"])],
+)
+def test_make_test_runs_the_fast_tests_of_a_selection_unless_a_marker_is_given(selected, arguments, names):
+    assert selected(*MAKE_TEST, *arguments) == [("tests/docs", name) for name in names]
+
+
+@pytest.mark.parametrize(("selection", "packages"), [("", "all"), ("tests/homework", "dev")])
+def test_make_test_installs_the_development_packages_only_for_a_selection(selection, packages):
+    command = ("make", "--dry-run", "test", f"PYTEST={selection}")
+    recipe = ended(*command, env=surroundings("MAKEFLAGS"), check=True).stdout
+    assert re.findall(r"prepare.py \S+ (\w+)", recipe) == [packages]
+
+
+def test_a_plain_run_ends_by_naming_the_command_for_all_tests(project):
+    output = python("-m", "pytest", "--disable-plugin-autoload", "--disable-warnings", cwd=project).stdout
+    assert "make test-all" in output.splitlines()[-2]
 
 
 FAILING = "import pytest\n@pytest.mark.slow\ndef test_failing(): assert False\ndef test_other(): pass\n"
@@ -120,3 +154,11 @@ def test_the_ci_script_knows_every_part():
 def test_the_workflow_runs_every_part():
     workflow = yaml.safe_load((ROOT / ".github/workflows/tests.yaml").read_text(encoding="utf-8"))
     assert workflow["jobs"]["part"]["strategy"]["matrix"]["part"] == list(PARTS)
+
+
+def test_the_workflow_tests_the_oldest_and_the_newest_python_of_the_readme():
+    jobs = yaml.safe_load((ROOT / ".github/workflows/tests.yaml").read_text(encoding="utf-8"))["jobs"]
+    oldest, newest = (
+        jobs[f"{age}-python"]["steps"][1]["with"]["python-version"] for age in ("oldest", "newest")
+    )
+    assert f"Python {oldest} to {newest}" in (ROOT / "README.md").read_text(encoding="utf-8")

@@ -1,4 +1,4 @@
-"""These tests check that `make test` runs a test again only after an inconclusive run."""
+"""These tests check that `make test-all` runs a test again only after an inconclusive run."""
 
 import re
 

@@ -1,5 +1,6 @@
-# This workflow runs the parts of .ci/run in parallel, `make test` on the oldest supported Python, plain pytest
-# on macOS and Windows, and the README's Kubernetes commands on kind.
+# This workflow runs the parts of .ci/run in parallel, all fast tests on the oldest supported Python, the tests of
+# the scripts and the fixture on the newest one, plain pytest on macOS and Windows, and the README's Kubernetes
+# commands on kind.
 name: tests
 on:
   push: {branches: [main, master]} # other branches are checked once, through their pull requests
@@ -27,7 +28,17 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with: {python-version: "3.11"}
-      - run: make test
+      - run: make test PYTEST=tests
+        env: {REQUIRE_ZOOKEEPER: "1"}
+  newest-python: # the fixture uses private names of the standard library
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.15"}
+      - run: python -m pip install -r requirements.txt
+      - run: python -m pytest -n 4 tests/scripts tests/lab/testing
         env: {REQUIRE_ZOOKEEPER: "1"}
   other-systems:
     runs-on: ${{ matrix.system }}

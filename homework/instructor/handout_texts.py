@@ -146,7 +146,7 @@ def write(folder: Path, stubs: Mapping[str, str]) -> None:
 def _makefile(text: str) -> str:
     """Remove the dead targets with their comments, and make ``test`` run the tests that a handout has."""
     text = re.sub(rf"^(?:#.*\n)*(?:{_DEAD_TARGETS}):.*\n(?:\t.*\n)*\n?", "", text, flags=re.M)
-    text = re.sub(r"^(?:#.*\n)*TESTS =(?:.*\\\n)*.*\n\n?", "", text, flags=re.M)
+    text = re.sub(r"^(?:#.*\n)*(?:TESTS|RERUNS) =(?:.*\\\n)*.*\n\n?", "", text, flags=re.M)
     text = re.sub(r"^test:.*\n(?:\t.*\n)*", _TEST_RULE, text, flags=re.M)
     text = re.sub(
         r"^##@ .*\n(?![\s\S]*: .*##)", "", text, flags=re.M
