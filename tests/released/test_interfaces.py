@@ -8,6 +8,7 @@ from tests.commands import python, surroundings
 from tests.prerequisites import require_program
 from tests.released import RELEASES
 from tests.released.interfaces import RECORDS
+from tests.released.interfaces.layout import record_text
 from tests.released.interfaces.signatures import accepts_all_calls
 
 RECORDED = sorted(file.stem for file in RECORDS.glob("*.json"))
@@ -88,6 +89,10 @@ def test_the_check_reports_a_loss_in_every_section(check):
 
 def test_every_release_since_11_0_has_a_record():
     assert RELEASES[RELEASES.index("11.0") :] == RECORDED
+
+
+def test_the_layout_of_a_record_keeps_its_content():
+    assert json.loads(record_text(INVENTED)) == INVENTED
 
 
 @pytest.mark.slow

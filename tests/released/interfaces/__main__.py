@@ -14,6 +14,7 @@ from tests.released.interfaces import (
     commands,
     files,
     fixture,
+    layout,
     make_targets,
     names,
     pytest_options,
@@ -44,8 +45,7 @@ def record(file):
     if file.exists():
         raise NotRecordedError(f"{file} exists, and a record never changes: name another release")
     sections = {name: record_section() for name, (record_section, _) in SECTIONS.items()}
-    text = json.dumps({"format": 1, **sections}, indent=1, sort_keys=True)
-    file.write_text(f"{text}\n", encoding="utf-8")
+    file.write_text(layout.record_text({"format": 1, **sections}), encoding="utf-8")
     print(f"recorded {file}")
     return 0
 
