@@ -6,7 +6,6 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import quote
 
-from app._project.toml_files import TomlError
 from browser.build._course_files import LEVELS_FILE, Code, Entry, listed_levels
 from browser.build._handout import is_handout
 from browser.build.locations import TOP
@@ -32,10 +31,8 @@ def quotation(level: Entry) -> dict[str, str] | None:
     """Return the ``caption``, the ``line`` and the ``place`` of the code that a win shows, if it shows any.
 
     The ``address`` of that place is added if the site publishes the file. Students and instructors are meant
-    to edit the scripts, so a script that has lost the line gets only a warning, and is not quoted.
-
-    Raises:
-        TomlError: Any other file lacks the line.
+    to edit the scripts, so a script that has lost the line gets only a warning, and is not quoted. Any other
+    file may have changed since the course was written, so its line is quoted with a warning and no address.
     """
     if (code := level.code) is None:
         return None
@@ -50,9 +47,12 @@ def quotation(level: Entry) -> dict[str, str] | None:
     if code.file in DEMOS.values():
         print(f"make site: {problem}, so its win shows no code: {code.line}", file=sys.stderr)
         return None
-    if is_handout():  # it has the file only in its archive
-        return texts
-    raise TomlError(LEVELS_FILE, f"{problem}: correct `code`, or restore that file")
+    if not is_handout():  # a handout has the file only in its archive
+        print(
+            f"make site: {problem}, so its win has no link: correct `code` in {LEVELS_FILE.name}",
+            file=sys.stderr,
+        )
+    return texts
 
 
 def line_number(code: Code) -> int | None:

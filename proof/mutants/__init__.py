@@ -184,8 +184,10 @@ def _remedy(patch: Path) -> str:
         if current.name == patch.name and current.resolve() != patch.resolve():
             return f"If it is a copy from an earlier release, use docs/exercises/{name}.patch instead."
     return (
-        "If the patch is for an earlier release, or the file has changed since, make the same change in "
-        f"the current file by hand, save it with `git diff > {patch.name}`, and undo the change."
+        f"If the code has changed, as by a rename, make the same change in the lines of {patch}. "
+        "To write the patch again, commit your work, add the bug by hand, and run "
+        "`git diff`. Undo the bug, and replace the patch's diff with the new one. "
+        "Keep the text above the diff, which states the broken guarantee."
     )
 
 

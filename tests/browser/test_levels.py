@@ -190,7 +190,6 @@ def test_no_checked_goal_has_been_reworded():
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        ("why =", 'code = {file = "Makefile", line = "gone()", caption = ""}\nwhy =', "not in Makefile"),
         ("why =", 'correct = "quorum"\nwhy =', "`correct` and `stops` belong together"),
         ("n=1", "n=x", "the level small cannot be exported: n=x is not a number"),
         ('["green"]', '["blue"]', "the level small cannot be won"),

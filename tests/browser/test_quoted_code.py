@@ -2,7 +2,6 @@
 
 import pytest
 
-from app._project.toml_files import TomlError
 from browser.build import _quoted_code
 from browser.build._course_files import Code, listed_levels
 from browser.build._quoted_code import line_number, quotation, script_of
@@ -22,9 +21,11 @@ def project(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("level", QUOTING.values(), ids=QUOTING)
 def test_every_quoted_line_is_where_its_link_leads(level):
-    """The build only warns about a script, so this test is what notices a change of the project's own."""
+    """The build only warns, so this test is what notices a change of the quoted code."""
     shown = quotation(level)
-    assert shown, f"{level.code.file} has changed: correct `code` in levels.toml"
+    assert "address" in (shown or {}), (
+        f"{level.code.file} has changed: correct `code` in browser/course/levels.toml"
+    )
     file, _, number = shown["address"].removeprefix("code/").partition(".html#line-")
     assert level.code.line in (ROOT / file).read_text(encoding="utf-8").splitlines()[int(number) - 1]
 
@@ -51,11 +52,13 @@ def test_an_edited_or_deleted_script_gets_a_warning_and_is_not_quoted(edited, pr
     assert "quorum_read of demo_hard_quorum.py" in warning
 
 
-def test_a_line_that_is_gone_from_another_file_stops_the_build(project):
-    with pytest.raises(TomlError, match="monotonic-reads"):
-        quotation(QUOTING["monotonic-reads"])
+def test_a_line_that_is_gone_from_another_file_is_quoted_with_a_warning_and_no_link(project, capsys):
+    assert quotation(QUOTING["monotonic-reads"]).keys() == {"caption", "line", "place"}
+    (warning,) = capsys.readouterr().err.splitlines()
+    assert "monotonic-reads" in warning
 
 
-def test_a_handout_quotes_its_hidden_code_without_a_link(project, monkeypatch):
+def test_a_handout_quotes_its_hidden_code_without_a_link(project, monkeypatch, capsys):
     monkeypatch.setattr(_quoted_code, "is_handout", lambda: True)
     assert quotation(QUOTING["monotonic-reads"]).keys() == {"caption", "line", "place"}
+    assert capsys.readouterr().err == ""

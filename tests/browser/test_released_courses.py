@@ -1,6 +1,7 @@
 """These tests build the site from the chapters.toml and levels.toml of earlier releases."""
 
 import json
+import re
 import tomllib
 
 import pytest
@@ -15,7 +16,7 @@ COURSES = {folder.parent.name: folder for folder in sorted(ROOT.glob("tests/rele
 
 @pytest.mark.parametrize("course", COURSES.values(), ids=COURSES)
 def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
-    course, built_site, tmp_path, monkeypatch
+    course, built_site, tmp_path, monkeypatch, capsys
 ):
     """The levels that have not changed come from the cache that ``built_site`` has filled."""
     monkeypatch.setattr(_course_files, "CHAPTERS_FILE", course / "chapters.toml")
@@ -32,7 +33,10 @@ def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
     def quoted(tables):
         return {table["id"]: table.get("code", {}).get("line") for table in tables}
 
-    assert quoted(json.loads((tmp_path / "tab" / "levels.json").read_bytes())) == quoted(listed("level"))
+    # A script that has lost a line is not quoted, so that a recorded course freezes no line of the source.
+    unquoted = dict.fromkeys(re.findall(r"the level (\S+) quotes .* shows no code", capsys.readouterr().err))
+    built = json.loads((tmp_path / "tab" / "levels.json").read_bytes())
+    assert quoted(built) == quoted(listed("level")) | unquoted
     for chapter in listed("chapter"):
         for part in chapter.keys() & {"watch", "predict"}:
             page = (tmp_path / f"{chapter['id']}-{part}.html").read_text(encoding="utf-8")

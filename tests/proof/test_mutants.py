@@ -39,7 +39,9 @@ def test_each_world_has_enough_mutants_and_all_exercises_are_mutants():
 
 @pytest.mark.parametrize("mutant", catalogue(), ids=lambda mutant: f"{mutant.world}/{mutant.name}")
 def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, as_it_is, tmp_path):
-    assert re.fullmatch(r"[A-Z]((?!\. ).)*\.", mutant.sentence)
+    assert re.fullmatch(r"[A-Z]((?!\. ).)*\.", mutant.sentence), (
+        f"begin {mutant.patch} with `# ` and one sentence that states the guarantee that it breaks"
+    )
     assert len(signed(mutant.patch)) <= MOST_LINES
     changed = patched(mutant, as_it_is, tmp_path)
     assert changed

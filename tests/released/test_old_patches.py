@@ -19,8 +19,8 @@ def patch_file(path, name, old="VALUE = 1"):
 @pytest.mark.parametrize(
     ("patch", "name", "advice"),
     [
-        ("mine.patch", "module.py", "make the same change .* `git diff > mine.patch`"),
-        ("mine.patch", "app/zk.py", "now in app/zookeeper/client.py.* `git diff > mine.patch`"),
+        ("mine.patch", "module.py", "make the same change .*mine.patch.* Keep the text"),
+        ("mine.patch", "app/zk.py", "now in app/zookeeper/client.py.*mine.patch"),
         ("plain_get.patch", "module.py", "use docs/exercises/plain_get.patch"),
     ],
 )
