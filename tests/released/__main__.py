@@ -114,6 +114,8 @@ def main():
             record_grading(Path(code), folder, store["programs"]["homework/quorum.py"])
         if Path(code, "lab", "scenarios").is_dir():  # since 14.0
             record_scenarios(Path(code), folder)
+        if Path(code, "browser", "course").is_dir():
+            record_course(Path(code), folder)
         if (roles := Path(code, "docs", "examples", "roles.py")).is_file():  # since 16.0
             folder.joinpath("examples").mkdir(exist_ok=True)
             shutil.copy(roles, folder / "examples" / f"{roles.name}.txt")  # the suffix keeps formatters away
@@ -189,6 +191,13 @@ def record_scenarios(code, folder):
     for name in SCENARIOS:
         text = ran(code, "-c", TRANSCRIPT, name)
         folder.joinpath("scenarios", Path(name).name).write_text(text, encoding="utf-8")
+
+
+def record_course(code, folder):
+    """Save the files that an instructor edits to change the course site."""
+    folder.joinpath("course").mkdir(exist_ok=True)
+    for name in ("chapters.toml", "levels.toml"):
+        shutil.copy(code / "browser" / "course" / name, folder / "course")
 
 
 def record_grading(code, folder, answer):

@@ -10,7 +10,7 @@ from app.trace.reader import read_trace
 from app.viewer import replay_data
 from homework.instructor.batch_grading import Cache
 from lab.scenarios import Scenario, transcript
-from tests.released import HERE
+from tests.released import HERE, RELEASES
 
 TRACES = sorted(HERE.glob("*/*.trace.gz"))
 SCENARIOS = sorted(HERE.glob("*/scenarios/*.txt"))
@@ -29,6 +29,11 @@ def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it():
     assert releases_of(TRACES) >= {"13.0", "14.0", "15.0", "16.0"}
     assert releases_of(CACHED_RESULTS) >= {"13.0", "14.0", "15.0", "16.0"}
     assert releases_of(SCENARIOS) >= {"14.0", "15.0", "16.0"}
+
+
+@pytest.mark.parametrize("name", ["course/chapters.toml", "course/levels.toml", "site_storage.json"])
+def test_the_files_of_the_site_are_recorded_since_14_0(name):
+    assert releases_of(HERE.glob(f"*/{name}")) >= set(RELEASES[RELEASES.index("14.0") :])
 
 
 @pytest.mark.parametrize("file", SCENARIOS, ids=name_of)
