@@ -147,7 +147,7 @@ def prepare(venv: Path, wanted: str) -> None:
     if _has_moved(venv):
         say(f"{venv} was created in another folder; updating its paths")
         _update_paths(venv)
-    what = " ".join(DEMO) if wanted == "demo" else SETS[wanted][-1]
+    what = "the scripts' packages" if wanted == "demo" else SETS[wanted][-1]
     say(f"installing {what} into {venv}: up to {MEGABYTES[wanted]} MB to download")
     install(python, wanted)
     if missing := missing_modules(python, wanted):
