@@ -25,7 +25,8 @@ if TYPE_CHECKING:
     from .fixture import ZooKeeperFixture
 
 _DEFAULTS = {"seeds": 20, "limit_s": 120, "simulated": False}
-_CLIENT = pytest.StashKey[RunClient]()
+# One process serves the runs on simulated servers and one those on real servers, because a file may mix both.
+_CLIENTS = pytest.StashKey[tuple[RunClient, RunClient]]()
 _ENDS_PYTEST = (pytest.exit.Exception, KeyboardInterrupt)
 
 
@@ -63,8 +64,9 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(f"--zookeeper-seeds {seeds} would run nothing: use 1 or more")
     if seeds is not None and config.getoption("zookeeper") != "simulated":
         raise pytest.UsageError("a test runs only once on real servers: add --zookeeper simulated")
-    config.stash[_CLIENT] = client = RunClient(config)
-    config.add_cleanup(client.close)
+    config.stash[_CLIENTS] = RunClient(config), RunClient(config)
+    for client in config.stash[_CLIENTS]:
+        config.add_cleanup(client.close)
 
 
 @pytest.fixture
@@ -130,11 +132,12 @@ def _tear_down_earlier_fixtures(item: pytest.Item, nextitem: pytest.Item | None)
 
 
 def _run(item: pytest.Item) -> list[pytest.TestReport]:
-    client = item.config.stash[_CLIENT]
     settings = _settings(item)
     kind: servers.Kind = "simulated" if settings["simulated"] else servers.server_kind(item.config)
     servers.record_kind(item, kind)
     hosts = "" if kind == "simulated" else servers.real_hosts(item.config)
+    on_simulated, on_real = item.config.stash[_CLIENTS]
+    client = on_real if hosts else on_simulated
     # With the marker, one failing seed is enough, unless it expects a certain exception. A call of
     # pytest.xfail speaks only for its own seed.
     xfail = item.get_closest_marker("xfail")

@@ -193,7 +193,7 @@ class Process:
         self._status_of(join_threads)
         while self._interpreter.exit_functions:
             self._status_of(self._interpreter.exit_functions.pop())
-        for value in list(self._interpreter.globals.values()):
+        for value in [*self._interpreter.globals.values(), sys.stdout, sys.stderr]:
             if issubclass(type(value), io.IOBase):
                 with suppress(OSError, ValueError):
                     value.flush()

@@ -16,6 +16,7 @@ from . import measured_lines, servers
 from .run_request import RunRequest
 
 _LINES_OF_A_STACK = 8
+_STOP_S = 5
 
 
 @dataclass(frozen=True)
@@ -51,7 +52,7 @@ class RunClient:
             self._start(item.path, request.hosts)
         self._send(asdict(request))
         assert self._process.stdout is not None
-        if line := self._process.stdout.readline():  # the other process enforces the time limit
+        if line := self._process.stdout.readline().strip():  # the other process enforces the time limit
             reply = json.loads(line)
             if "measured" in reply:
                 measured_lines.add(reply["measured"])
@@ -95,6 +96,7 @@ class RunClient:
                 stdout=subprocess.PIPE,
                 stderr=log,
                 encoding="utf-8",
+                start_new_session=True,  # it must survive a signal to pytest's group, to end the run
             )
         self._resources.callback(self._stop)
         self._serving = (file, hosts)
@@ -108,6 +110,7 @@ class RunClient:
                 "folder": folder,
                 "path": list(map(str, sys.path)),
                 "hosts": hosts,
+                "has_safe_path": bool(os.environ.get("PYTHONSAFEPATH")),
                 "coverage": measured_lines.current_options(),
             }
         )
@@ -118,6 +121,9 @@ class RunClient:
 
     def _stop(self) -> None:
         with suppress(BrokenPipeError), self._process:
+            self._process.terminate()  # it first ends the current run and that run's processes
+            with suppress(subprocess.TimeoutExpired):
+                self._process.communicate(timeout=_STOP_S)
             self._process.kill()
 
 
