@@ -47,7 +47,7 @@ def test_run_passes_zk_hosts_and_returns_the_commands_status(lab, backend):
     assert status == 7
     assert output.startswith("127.0.0.1:")
     assert output.strip() in errors
-    assert errors.count("\n") == 2
+    assert errors.count("lab: ") == 2
     assert lab.leftovers() == []
 
 
