@@ -3,13 +3,11 @@
 Python, eventlet and kazoo only print the exception that ends a thread, a watch or a callback. A refusal and
 the time limit are exceptions in the program's own code, which a bare ``except:`` would swallow.
 """
-# ruff: noqa: SLF001 (eventlet has no public hook for the start of a green thread)
 
 import logging
 import sys
 import threading
 from collections.abc import Callable
-from functools import partial
 from types import SimpleNamespace
 from typing import Any, NoReturn
 
@@ -18,6 +16,7 @@ from eventlet.green import threading as green_threading
 from greenlet import GreenletExit
 
 from lab._testing import process_threads
+from lab._testing.in_process.thread_hooks import watch_green_threads, watch_threads
 
 # The loggers that report an exception in a watch or a callback. A state listener's is caught in listeners.py.
 _LOGGERS = ("kazoo.handlers.eventlet", "kazoo.recipe.watchers", "kazoo.recipe.cache", "concurrent.futures")
@@ -41,7 +40,7 @@ class Failures:
         self.on_process_failure: Callable[[], None] | None = None
         self._watch_green_threads()
         for module in (threading, green_threading):  # the latter is a copy, with globals of its own
-            self._watch_threads(module.Thread.run.__globals__)
+            watch_threads(module.Thread.run.__globals__, self.add)
         for name in _LOGGERS:
             self._listen_to(logging.getLogger(name))
 
@@ -56,8 +55,18 @@ class Failures:
             self.unhandled.append(error)
             if (process := process_threads.current()) is not None:
                 error.add_note(f"It was raised in the process {process.name}.")
-                if getcurrent() is process.main and self.on_process_failure:
-                    self.on_process_failure()
+                if getcurrent() is process.main:
+                    self.shorten_the_test()
+
+    def forget(self, error: BaseException) -> None:
+        """Note that the program has received ``error`` after all."""
+        if error in self.unhandled:
+            self.unhandled.remove(error)
+
+    def shorten_the_test(self) -> None:
+        """Note that a process cannot go on, so that the test probably waits in vain."""
+        if self.on_process_failure:
+            self.on_process_failure()
 
     def first(self, ignored: tuple[type[BaseException], ...] = ()) -> BaseException | None:
         """Return the likely cause of all other failures, if there is any.
@@ -87,40 +96,11 @@ class Failures:
             self.threads.pop(thread, None)
 
     def _watch_green_threads(self) -> None:
-        main, wait, spawn_n = greenthread.GreenThread.main, greenthread.GreenThread.wait, greenthread._spawn_n
-
-        def watched_main(thread: Any, function: Any, arguments: Any, keywords: Any) -> None:
-            main(thread, partial(self._run_thread, function), arguments, keywords)
-
-        def watched_spawn_n(seconds: float, function: Any, arguments: Any, keywords: Any) -> Any:
-            return spawn_n(seconds, partial(self._run_thread, function), arguments, keywords)
-
-        def wait_and_receive(thread: Any) -> Any:
-            try:
-                return wait(thread)
-            except BaseException as error:
-                if error in self.unhandled:
-                    self.unhandled.remove(error)
-                raise
-
-        greenthread.GreenThread.main = watched_main
-        greenthread.GreenThread.wait = wait_and_receive
-        greenthread._spawn_n = watched_spawn_n
+        watch_green_threads(greenthread, self._run_thread, self.forget)
         # The event loop prints the exceptions of timers and links, and a pool those of its spawn_n.
         hubs.get_hub().debug_exceptions = True
         hubs.hub.traceback = SimpleNamespace(print_exception=lambda _, error, __: self.add(error))
         greenpool.traceback = SimpleNamespace(print_exc=lambda: self.add(sys.exception()))
-
-    def _watch_threads(self, module: dict[str, Any]) -> None:
-        """See a Thread's exception before ``threading.excepthook`` does, which a program can replace."""
-        make_hook = module["_make_invoke_excepthook"]
-
-        def note_and_invoke(invoke: Callable[[Any], None], thread: Any) -> None:
-            if not isinstance(sys.exception(), SystemExit | GreenletExit):  # these end a thread normally
-                self.add(sys.exception())
-                invoke(thread)
-
-        module["_make_invoke_excepthook"] = lambda: partial(note_and_invoke, make_hook())
 
     def _listen_to(self, logger: Any) -> None:
         """Replace the logger's methods. A handler would miss the errors if the program silences kazoo."""

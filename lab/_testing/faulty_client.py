@@ -168,7 +168,7 @@ class FaultyClient:
         ):
             self.process._after_write(self._written_paths(header))
             if not self._is_simulated:  # this is the thread of the connection
-                self.process._hold_caller()
+                self.process._hold_connection()
         if not (self.doomed_paths or self._breaks_at_next_write) or not self._take_doom(header):
             return self._deliver(header, buffer, offset)
         self._record_fault("cut link", self.name)

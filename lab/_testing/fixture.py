@@ -18,9 +18,12 @@ from lab._testing import process_threads
 from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
 from lab._testing.faulty_client import FaultyClient
+from lab._testing.imitated_processes import ImitatedProcess
 from lab._testing.plain_clients import before_each_request
 from lab._testing.processes import Process, Program, find_program, process_name
+from lab._testing.real_processes import RealProcess, RealSettings
 from lab._testing.recorded_history import Errors, RecordedHistory
+from lab._testing.remote_clients import RemoteClient
 
 _SESSION_TIMEOUT_S = 4.0  # the shortest that a server with default settings grants
 _SHORTEST_FAULT_S = 0.005
@@ -37,13 +40,20 @@ class ZooKeeperFixture:
         folder: The folder of the test's file.
         blocking: The run's blocking calls.
         failures: The run's failures.
+        real: The settings of real processes, or None if scripts are imitated.
 
     Attributes:
         clients: All kazoo clients that have been created in this run, oldest first.
     """
 
     def __init__(
-        self, hosts: str, seed: int, folder: Path, blocking: BlockingCalls, failures: Failures
+        self,
+        hosts: str,
+        seed: int,
+        folder: Path,
+        blocking: BlockingCalls,
+        failures: Failures,
+        real: RealSettings | None = None,
     ) -> None:
         self.hosts = hosts
         self.seed = seed
@@ -53,6 +63,7 @@ class ZooKeeperFixture:
         self._folder = folder
         self._blocking = blocking
         self._failures = failures
+        self._real = real
         self._next_name = ""
         self._recorder = Recorder()
         self._history: RecordedHistory | None = None
@@ -101,9 +112,18 @@ class ZooKeeperFixture:
             for link in self._faulty.values():
                 self._keep_to_its_process(link)
         name = process_name(found, arguments, [each._name for each in self._processes.values()])
-        process = Process(name, self.seed, self._blocking, self._failures, self._recorder)
-        self._processes[process._threads] = process
-        process._start(found, arguments)
+        self._blocking.has_processes = True
+        process: Process
+        if self._real and isinstance(found, Path):
+            process = RealProcess(name, self._failures, self._recorder, self._real, self._add_twin)
+        else:
+            process = ImitatedProcess(name, self.seed, self._blocking, self._failures, self._recorder)
+        self._processes[process._threads] = process  # this reserves the name, because the start may wait
+        try:
+            process._start(found, arguments)
+        except BaseException:
+            del self._processes[process._threads]
+            raise
         return process
 
     def cut(self, client: KazooClient) -> None:
@@ -210,19 +230,27 @@ class ZooKeeperFixture:
                 active[link] = eventlet.spawn_after(planned.for_s, heal, link)
 
     def _add_client(self, client: KazooClient, link: Any) -> None:
+        faulty = self._register(FaultyClient, client, link, self._processes.get(process_threads.current()))
+        if self._processes:
+            self._keep_to_its_process(faulty)
+
+    def _add_twin(self, twin: KazooClient, link: Any, process: Process) -> FaultyClient:
+        return self._register(RemoteClient, twin, link, process)
+
+    def _register(
+        self, kind: type[FaultyClient], client: KazooClient, link: Any, process: Process | None
+    ) -> FaultyClient:
         self.clients.append(client)
-        process = self._processes.get(process_threads.current())
         name = self._next_name or self._default_name(process)
         self._next_name = ""
-        self._faulty[id(client)] = FaultyClient(client, link, name, self._recorder, process)
+        self._faulty[id(client)] = kind(client, link, name, self._recorder, process)
         if process is None:
             hooks.add_participant(name)
         else:
             process.clients.append(client)
             process._join_replay(name)
         hooks.name_client(client, owner=name)
-        if self._processes:
-            self._keep_to_its_process(self._faulty[id(client)])
+        return self._faulty[id(client)]
 
     def _default_name(self, process: Process | None) -> str:
         if process is None:

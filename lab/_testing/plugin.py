@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from _pytest.skipping import evaluate_skip_marks
 
-from . import servers
+from . import process_choice, servers
 from .run_client import RunClient, RunResult
 from .run_request import SERVER_PLUGIN, RunRequest, add_section
 
 if TYPE_CHECKING:
     from .fixture import ZooKeeperFixture
 
-_DEFAULTS = {"seeds": 20, "limit_s": 120, "simulated": False}
+_DEFAULTS = {"seeds": 20, "limit_s": 120, "simulated": False, "processes": None}
 # One process serves the runs on simulated servers and one those on real servers, because a file may mix both.
 _CLIENTS = pytest.StashKey[tuple[RunClient, RunClient]]()
 _ENDS_PYTEST = (pytest.exit.Exception, KeyboardInterrupt)
@@ -42,6 +42,7 @@ class _Outcome(IntEnum):
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     """Add the options that choose the servers and the seeds."""
     pluginmanager.register(servers)
+    pluginmanager.register(process_choice)
     group = parser.getgroup("zookeeper", "ZooKeeper")
     group.addoption(
         "--zookeeper-seeds",
@@ -56,8 +57,9 @@ def pytest_configure(config: pytest.Config) -> None:
     """Declare the marker, and check the options."""
     config.addinivalue_line(
         "markers",
-        "zookeeper(seeds, limit_s, simulated): the number of simulated runs, the seconds after which a run "
-        "counts as hanging, and whether the test always uses simulated servers",
+        "zookeeper(seeds, limit_s, simulated, processes): the number of simulated runs, the seconds after "
+        "which a run counts as hanging, whether the test always uses simulated servers, and whether its "
+        "scripts are 'real' or 'imitated' processes",
     )
     seeds = config.getoption("zookeeper_seeds")
     if seeds is not None and seeds < 1:
@@ -134,6 +136,7 @@ def _tear_down_earlier_fixtures(item: pytest.Item, nextitem: pytest.Item | None)
 def _run(item: pytest.Item) -> list[pytest.TestReport]:
     settings = _settings(item)
     kind: servers.Kind = "simulated" if settings["simulated"] else servers.server_kind(item.config)
+    is_real = process_choice.is_real(item.config, settings["processes"], kind)
     servers.record_kind(item, kind)
     hosts = "" if kind == "simulated" else servers.real_hosts(item.config)
     on_simulated, on_real = item.config.stash[_CLIENTS]
@@ -144,12 +147,18 @@ def _run(item: pytest.Item) -> list[pytest.TestReport]:
     decisive = _Outcome.FAILED_AS_EXPECTED if xfail and "raises" not in xfail.kwargs else _Outcome.FAILED
 
     duration_s = 0.0
+    exits: Sequence[str] = ()
+    imitated: Sequence[str] = ()
     reports: list[pytest.TestReport] = []
     for seed in _seeds(item.config, 1 if hosts else settings["seeds"]):
-        recorded = RunRequest(item.nodeid, seed, hosts, settings["limit_s"], _replay_file(item, seed))
+        recorded = RunRequest(
+            item.nodeid, seed, hosts, settings["limit_s"], _replay_file(item, seed), is_real
+        )
         # Recording takes time, and a simulated run can be repeated for it.
         result = client.run(item, recorded if hosts else replace(recorded, replay=""))
         duration_s += sum(report.duration for report in result.reports)
+        exits = exits or [f"with seed {seed}, " * (not hosts) + each for each in result.exits]
+        imitated = imitated or result.imitated
         reports = max(result.reports, reports, key=_outcome)
         if _outcome(reports) >= decisive:
             break
@@ -157,6 +166,8 @@ def _run(item: pytest.Item) -> list[pytest.TestReport]:
     if failed := next(filter(_has_failed, reports), None):
         replay = result.replay if hosts or result.has_died else _repeat(client.run(item, recorded))
         add_section(failed, f"seed {seed}", f"{_command(item, kind, seed)}\n{replay}".strip())
+    notes = process_choice.imitation_notes(item.config, is_real, imitated)
+    process_choice.add_notes(reports[-1], notes if failed else [*exits, *notes])
     last_call = _last_call(reports)
     for report in reports:
         report.duration = duration_s if report is last_call else 0.0
@@ -170,8 +181,8 @@ def _repeat(result: RunResult) -> str:
     return "A second run of this seed passed, so the test depends on something else, such as a file."
 
 
-def _settings(item: pytest.Item) -> dict[str, int]:
-    settings = dict(_DEFAULTS)
+def _settings(item: pytest.Item) -> dict[str, Any]:
+    settings: dict[str, Any] = dict(_DEFAULTS)
     for marker in reversed(list(item.iter_markers("zookeeper"))):
         settings |= marker.kwargs
         numbers = settings["seeds"], settings["limit_s"]
@@ -179,6 +190,8 @@ def _settings(item: pytest.Item) -> dict[str, int]:
         if marker.args or settings.keys() != _DEFAULTS.keys() or not is_positive:
             example = "@pytest.mark.zookeeper(seeds=50, limit_s=300, simulated=True)"
             pytest.fail(f"the marker is invalid: write it like {example}", pytrace=False)
+        if settings["processes"] not in (None, *process_choice.KINDS):
+            pytest.fail('the marker is invalid: processes is "real" or "imitated"', pytrace=False)
     return settings
 
 
@@ -217,5 +230,7 @@ def _command(item: pytest.Item, kind: str, seed: int) -> str:
     file = item.path.relative_to(folder) if item.path.is_relative_to(folder) else item.path
     words = ["pytest", f"{file.as_posix()}::{item.nodeid.partition('::')[2]}"]
     words += [] if kind == "ZK_HOSTS" else ["--zookeeper", kind]
+    if kind != "simulated" and item.config.getoption("zookeeper_processes") == "real":
+        words += ["--zookeeper-processes", "real"]
     purpose = "Repeat" if kind == "simulated" else "Try again (the timing of real servers varies)"
     return f"{purpose}: {shlex.join(words)} --zookeeper-seed {seed}"

@@ -1,14 +1,10 @@
 """This module defines the object that ``zookeeper.start`` returns: a program that can crash and pause."""
 
 import inspect
-import io
 import os
-import random
-import sys
-import traceback
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,37 +15,30 @@ from kazoo.client import KazooClient
 from app.checker.history import Recorder
 from app.trace import hooks
 from lab._testing import process_threads
-from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
-from lab._testing.green_threads import join_threads
-from lab._testing.process_interpreter import KILLED, Interpreter
+from lab._testing.process_interpreter import KILLED
 
 Program = str | os.PathLike[str] | Callable[..., Any]
-# After SIGCONT, the program and kazoo's threads race. A seed chooses one of these delays for the program.
-_WAKING_DELAYS_S = (0, 0, 0.001, 0.01)
+_LONGEST_QUOTE = 200
 _LONGEST_NAME = 24
 _MOST_REPORTED_LINES = 40
 
 
-class Process:
+class Process(ABC):
     """A script or a function that runs in the background. ``zookeeper.start`` creates it.
 
     Attributes:
         clients: The kazoo clients that the process has created, oldest first.
     """
 
-    def __init__(
-        self, name: str, seed: int, blocking: BlockingCalls, failures: Failures, recorder: Recorder
-    ) -> None:
-        process_threads.install()
-        blocking.has_processes = True
+    def __init__(self, name: str, failures: Failures, recorder: Recorder) -> None:
         self.clients: list[KazooClient] = []
         self._name = name
-        self._choose = random.Random(f"{name} {seed}")
         self._failures = failures
         self._recorder = recorder
         self._threads = process_threads.ProcessThreads(name)
-        self._interpreter = Interpreter(self._threads, blocking, self._end)
+        self._is_end_known = False  # whether the test has crashed it, or has received its status
+        self._has_raised = False
         self._status = eventlet.Event()
         self._armed: list[tuple[str, str]] = []  # each fault that waits for a write, and its path
         self._participants: list[str] = []  # the names of its clients in the replay
@@ -61,7 +50,7 @@ class Process:
     @property
     def output(self) -> str:
         """What the process has printed so far, to its standard output and its standard error."""
-        return self._interpreter.printed.decode(errors="replace")
+        return self._printed().decode(errors="replace")
 
     def crash(self, *, after_write: str | None = None) -> None:
         """End the process as SIGKILL does. Its sessions last until they expire.
@@ -86,7 +75,7 @@ class Process:
         self._require_alive("resume")
         if not self._threads.is_paused:
             pytest.fail(f"{self._name} cannot resume, because it is not paused{self._waiting_for_write()}")
-        self._threads.resume(self._choose.choice(_WAKING_DELAYS_S))
+        self._resume()
         self._record("resume")
         for event, name in self._unrecorded:
             self._recorder.fault(event, name)
@@ -94,7 +83,9 @@ class Process:
 
     def wait(self) -> int:
         """Wait until the process has ended, and return its exit status. It is -9 after a crash."""
-        return int(self._status.wait())
+        status = int(self._status.wait())
+        self._is_end_known = True
+        return status
 
     def _waiting_for_write(self) -> str:
         paths = [path for fault, path in self._armed if fault == "pause"]
@@ -119,9 +110,10 @@ class Process:
     def _strike(self, fault: str) -> None:
         self._record(fault)
         if fault == "pause":
-            self._threads.pause()
+            self._pause()
         else:
-            self._stop(KILLED)
+            self._is_end_known = True
+            self._kill()
 
     def _after_write(self, paths: Sequence[str]) -> None:
         """Inject the first fault that waits for a write to one of these ``paths``."""
@@ -134,15 +126,6 @@ class Process:
     def _hold_caller(self) -> None:
         if process_threads.current() is self._threads:
             self._threads.wait_while_held()
-
-    def _stop(self, status: int) -> None:
-        if not self._threads.has_ended:
-            self._threads.end()
-            self._status.send(status)
-
-    def _end(self, status: int) -> None:
-        self._stop(status)
-        self._hold_caller()
 
     def _join_replay(self, name: str) -> None:
         if name not in self._participants:
@@ -169,52 +152,46 @@ class Process:
             lines[:omitted] = [f"({omitted} earlier lines are in process.output)"]
         state = "paused" if self._threads.is_paused else "running"
         if self._threads.has_ended:
-            state = "crashed" if self.wait() == KILLED else f"exit status {self.wait()}"
+            status = self._status.wait()
+            state = "crashed" if status == KILLED else f"exit status {status}"
         return f"output of {self._name} ({state})", "\n".join(lines) or "(nothing)"
 
+    def _unnoticed_exit(self) -> str:
+        """Return a sentence if the process has ended with an error of which the test knows nothing."""
+        is_known = self._is_end_known or self._has_raised
+        if is_known or not self._threads.has_ended or not (status := self._status.wait()):
+            return ""
+        sentence = f"the process {self._name} has exited with the status {status}"
+        last_line = self.output.strip().rpartition("\n")[2][:_LONGEST_QUOTE]
+        return f"{sentence}, after it printed {last_line!r}" if last_line else sentence
+
+    @abstractmethod
     def _start(self, program: Path | Callable[..., Any], arguments: Sequence[Any]) -> None:
-        if isinstance(program, Path):
-            self._interpreter.load(program, [str(program), *map(str, arguments)])
-            call = partial(self._run_script, program)
-        else:
-            call = partial(program, *arguments)
-        with process_threads.belonging_to(self._threads):
-            self._threads.main = eventlet.spawn(self._run, call)
+        """Let the program begin when the test next waits."""
 
-    def _run_script(self, script: Path) -> None:
-        code = compile(script.read_bytes(), script, "exec", dont_inherit=True)
-        exec(code, self._interpreter.globals)  # runpy would change sys.modules for all processes
+    @abstractmethod
+    def _printed(self) -> bytes | bytearray:
+        """Return the output so far."""
 
-    def _run(self, program: Callable[[], Any]) -> None:
-        """Run the program, and then do what Python does before it exits."""
-        self._interpreter.become_main_thread()
-        status = self._status_of(program)
-        self._interpreter.end_main_thread()
-        self._status_of(join_threads)
-        while self._interpreter.exit_functions:
-            self._status_of(self._interpreter.exit_functions.pop())
-        for value in [*self._interpreter.globals.values(), sys.stdout, sys.stderr]:
-            if issubclass(type(value), io.IOBase):
-                with suppress(OSError, ValueError):
-                    value.flush()
-        self._stop(status)
+    @abstractmethod
+    def _pause(self) -> None:
+        """Do what SIGSTOP does."""
 
-    def _status_of(self, call: Callable[[], Any]) -> int:
-        try:
-            call()
-        except SystemExit as request:
-            if request.code is None or isinstance(request.code, int):
-                return (request.code or 0) & 0xFF
-            print(request.code, file=sys.stderr)
-            return 1
-        except BaseException as error:  # noqa: BLE001 (it fails the test)
-            frames = error.__traceback__
-            while frames and frames.tb_frame.f_globals is globals():
-                frames = frames.tb_next
-            traceback.print_exception(type(error), error, frames)
-            self._failures.add(error)
-            return 1
-        return 0
+    @abstractmethod
+    def _resume(self) -> None:
+        """Do what SIGCONT does."""
+
+    @abstractmethod
+    def _kill(self) -> None:
+        """Do what SIGKILL does."""
+
+    @abstractmethod
+    def _close(self) -> None:
+        """End the process, because the test has ended."""
+
+    @abstractmethod
+    def _hold_connection(self) -> None:
+        """Let the thread that has a reply for the process wait until the process may run."""
 
 
 def find_program(program: Program, arguments: Sequence[Any], test_folder: Path) -> Path | Callable[..., Any]:

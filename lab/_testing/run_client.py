@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 import tempfile
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -13,10 +14,18 @@ from typing import Any
 import pytest
 
 from . import measured_lines, servers
-from .run_request import RunRequest
+from .run_request import OUR_HASH_SEED, RunRequest
 
 _LINES_OF_A_STACK = 8
 _STOP_S = 5
+_IMITATION_ADVICE = (
+    "If a started script computes without a pause or waits in a C library, such as gRPC or ZeroMQ, "
+    "run it on real servers with --zookeeper-processes real."
+)
+_BLOCKED_LINKS_ADVICE = (
+    "While the test itself waits in a C library, such as gRPC or ZeroMQ, no client reaches the servers. "
+    "Make such calls in a script, and start that script."
+)
 
 
 @dataclass(frozen=True)
@@ -27,11 +36,15 @@ class RunResult:
         reports: pytest's reports, in order.
         replay: A line on the replay, or an empty text.
         has_died: Whether the run has ended its process before it could reply.
+        exits: A sentence for each process that has exited with an error, unnoticed by the test.
+        imitated: The names of the imitated processes.
     """
 
     reports: list[pytest.TestReport]
     replay: str = ""
     has_died: bool = False
+    exits: Sequence[str] = ()
+    imitated: Sequence[str] = ()
 
 
 class RunClient:
@@ -61,8 +74,8 @@ class RunClient:
                 for report in reports:
                     item.ihook.pytest_runtest_logreport(report=report)
                 pytest.exit(*reply["exit"])
-            return RunResult(reports, reply["replay"])
-        reason = _why_it_ended(self._log.read_text(encoding="utf-8", errors="replace"))
+            return RunResult(reports, reply["replay"], exits=reply["exits"], imitated=reply["imitated"])
+        reason = _why_it_ended(self._log.read_text(encoding="utf-8", errors="replace"), request)
         self.close()
         report = pytest.TestReport(item.nodeid, item.location, {}, "failed", reason, "call")
         return RunResult([report], has_died=True)
@@ -91,7 +104,7 @@ class RunClient:
             self._process = subprocess.Popen(
                 [sys.executable, "-m", "lab._testing.run_server"],
                 cwd=self._config.invocation_params.dir,
-                env=servers._environment() | {"PYTHONHASHSEED": "0"},  # noqa: SLF001
+                env=servers._environment() | {"PYTHONHASHSEED": OUR_HASH_SEED if hosts else "0"},  # noqa: SLF001
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,
@@ -110,6 +123,7 @@ class RunClient:
                 "folder": folder,
                 "path": list(map(str, sys.path)),
                 "hosts": hosts,
+                "hash_seed": os.environ.get("PYTHONHASHSEED", ""),
                 "has_safe_path": bool(os.environ.get("PYTHONSAFEPATH")),
                 "coverage": measured_lines.current_options(),
             }
@@ -127,10 +141,11 @@ class RunClient:
             self._process.kill()
 
 
-def _why_it_ended(log: str) -> str:
+def _why_it_ended(log: str, request: RunRequest) -> str:
     """Explain a run without a result, from the output of its process."""
     if "Timeout (" not in log:  # faulthandler's first words
         return f"the test's process has ended without a result:\n{log}"
     stack = log.rpartition("(most recent call first):\n")[2].splitlines()[:_LINES_OF_A_STACK]
     problem = "the test hangs in a loop or in a blocking call, and was stopped here (innermost call first):"
-    return "\n".join([problem, *stack])
+    advice = _BLOCKED_LINKS_ADVICE if request.has_real_processes else _IMITATION_ADVICE
+    return "\n".join([problem, *stack, advice])

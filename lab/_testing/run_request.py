@@ -5,6 +5,8 @@ from typing import Any
 
 # The name of the plugin that exists only in the process that runs the test.
 SERVER_PLUGIN = "zookeeper-run-server"
+# Python reads this as 0. The spelling tells it from a test's own choice, which a real process inherits.
+OUR_HASH_SEED = "00"
 
 
 @dataclass(frozen=True)
@@ -17,6 +19,7 @@ class RunRequest:
         hosts: The connection string of real servers, or an empty text for simulated ones.
         limit_s: The seconds after which the test counts as hanging, on the clock of the servers.
         replay: The file for the replay if the run fails. With an empty text, nothing is recorded.
+        has_real_processes: Whether scripts run as processes of the operating system.
     """
 
     test: str
@@ -24,6 +27,7 @@ class RunRequest:
     hosts: str
     limit_s: float
     replay: str = ""
+    has_real_processes: bool = False
 
 
 def add_section(report: Any, title: str, text: str) -> None:

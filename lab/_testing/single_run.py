@@ -3,6 +3,7 @@
 
 import os
 import random
+import tempfile
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
@@ -22,6 +23,8 @@ from lab._testing.fixture import ZooKeeperFixture
 from lab._testing.green_threads import join_threads
 from lab._testing.own_modules import is_users
 from lab._testing.process_threads import belonging_to, owner_of
+from lab._testing.processes import Process
+from lab._testing.real_processes import RealProcess, RealSettings, real_waiting_lines
 from lab._testing.root_znode import root_znode
 from lab._testing.run_request import RunRequest
 from lab.simulated import clock
@@ -43,6 +46,7 @@ class SingleRun:
 
     Args:
         request: What to run.
+        hash_seed: The user's own PYTHONHASHSEED, or an empty text.
         blocking: The process's blocking calls.
         failures: The process's failures.
         abandon: Reports a failure and ends the process, although the test has not returned.
@@ -51,20 +55,24 @@ class SingleRun:
         servers: The connection string of the servers.
         root: The root znode, once the setup has begun.
         outputs: The title and the text of each process's output, when the run first failed.
+        exits: A sentence for each process that had exited with an unnoticed error by then, or by the end.
     """
 
     def __init__(
         self,
         request: RunRequest,
+        hash_seed: str,
         blocking: BlockingCalls,
         failures: Failures,
         abandon: Callable[[BaseException], None],
     ) -> None:
         self._request = request
+        self._hash_seed = hash_seed
         self._blocking = blocking
         self._failures = failures
         self._abandon = abandon
         self._has_failed = False
+        self._is_closed = False
         self._fixture: ZooKeeperFixture | None = None
         self._resources = ExitStack()
         self._is_simulated = not request.hosts
@@ -77,7 +85,16 @@ class SingleRun:
         self.servers = request.hosts or os.environ["ZK_HOSTS"]
         self.root = ""
         self.outputs: list[tuple[str, str]] = []
+        self.exits: list[str] = []
         self._tracer = start_recording() if request.replay else None
+
+    @property
+    def imitated(self) -> list[str]:
+        """The names of the processes that are no real ones."""
+        return [process._name for process in self._processes() if not isinstance(process, RealProcess)]
+
+    def _processes(self) -> list[Process]:
+        return list(self._fixture._processes.values()) if self._fixture else []
 
     def add_client(self, client: Any, link: Any) -> None:
         """Make a new client and its link a part of the test."""
@@ -98,12 +115,14 @@ class SingleRun:
         try:
             with self._time_limit():
                 self.root = self._resources.enter_context(root_znode(self.servers))
+                real = RealSettings(self.servers, self.root, Path(tempfile.gettempdir()), self._hash_seed)
                 self._fixture = ZooKeeperFixture(
                     self.servers + self.root,
                     self._request.seed,
                     item.path.parent,
                     self._blocking,
                     self._failures,
+                    real if self._request.has_real_processes else None,
                 )
                 os.environ["ZK_HOSTS"] = self._fixture.hosts
                 yield
@@ -145,17 +164,24 @@ class SingleRun:
 
     def note_failure(self) -> None:
         """Learn that the run has failed. The replay ends here, and later failures are only consequences."""
-        if self._fixture and not self._has_failed:
-            self.outputs = [process._report() for process in self._fixture._processes.values()]
+        if not self._has_failed:
+            self.outputs = [process._report() for process in self._processes()]
+        self._note_exits()
         self._has_failed = True
         stop_recording()
+
+    def _note_exits(self) -> None:
+        if not (self._has_failed or self._is_closed):
+            self.exits = list(filter(None, (process._unnoticed_exit() for process in self._processes())))
 
     def close(self) -> None:
         """End the processes, disconnect the clients, which may still be writing, and remove the root."""
         stop_recording()
         self._blocking.is_strict = False
-        for process in self._fixture._processes.values() if self._fixture else ():
-            process._stop(0)
+        self._note_exits()
+        self._is_closed = True
+        for process in self._processes():
+            process._close()
         for client in self._fixture._faulty.values() if self._fixture else ():
             client._link.cut()
         self._resources.close()
@@ -218,11 +244,14 @@ class SingleRun:
     def _interrupt(self, test: Any) -> None:
         unit = "simulated seconds" if self._is_simulated else "seconds"
         waiting = dict.fromkeys(filter(None, map(_waiting_line, [test, *self._failures.threads])))
+        waiting |= dict.fromkeys(real_waiting_lines(self._processes()))
         lines = [
             f"the test has not ended after {self._request.limit_s:g} {unit}",
             *list(waiting)[:_MOST_WAITING_LINES],
             "If it is only slow, raise the limit with @pytest.mark.zookeeper(limit_s=...).",
         ]
+        if self.imitated and not self._request.has_real_processes:
+            lines.append("If a script works in a terminal, try --zookeeper-processes real on real servers.")
         stop_recording()
         self._failures.final.append(pytest.fail.Exception("\n".join(lines)))
         test.throw(self._failures.final[-1])

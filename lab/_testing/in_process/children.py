@@ -1,0 +1,73 @@
+"""This module keeps a child in the test, even if it has an environment or a process group of its own."""
+# ruff: noqa: SLF001 (subprocess has no public hook for the start of a child)
+
+import os
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from . import channel
+
+_ENVIRONMENT = 5  # the position of env among the further arguments of Popen._execute_child
+
+
+def follow_groups() -> None:
+    """Register the group of this process, now and whenever it changes. See ``run_supervision``."""
+    _register(0)
+    for name in ("setsid", "setpgid", "setpgrp"):
+        vars(os)[name] = partial(_change_group, vars(os)[name])
+
+
+def _change_group(change: Callable[..., None], *ids: int) -> None:
+    change(*ids)
+    _register(ids[0] if ids else 0)
+
+
+def _register(pid: int) -> None:
+    with suppress(ProcessLookupError, FileNotFoundError):  # the child or the test has ended
+        os.close(os.open(f"{channel.settings()['groups']}/{os.getpgid(pid)}", os.O_CREAT, 0o600))
+
+
+def skips_sitecustomize(command: Sequence[str]) -> bool:
+    """Return whether ``command`` starts Python with one of the options -E, -I and -S."""
+    words = iter(command)
+    if not next(words, "").rpartition("/")[2].startswith("python"):
+        return False
+    for word in words:
+        if not word.startswith("-") or word in ("-", "--"):
+            break
+        rest = word[1:].lstrip("bBdiOPqRsuvx")  # the other options without a value
+        if rest.startswith(("E", "I", "S")):
+            return True
+        if rest.startswith(("c", "m")):
+            break
+        if rest in ("W", "X"):
+            next(words, "")
+    return False
+
+
+def _with_our_folder(environment: Any) -> dict[str, str]:
+    variables = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
+    path = variables.get("PYTHONPATH", "")
+    if path.split(os.pathsep)[0] != channel.FOLDER:
+        variables["PYTHONPATH"] = os.pathsep.join(filter(None, (channel.FOLDER, path)))
+    return variables
+
+
+def _patch_subprocess(module: Any) -> None:
+    execute = module.Popen._execute_child
+
+    def execute_in_the_test(child: Any, command: Any, *arguments: Any) -> None:
+        if isinstance(command, list | tuple) and skips_sitecustomize(list(map(os.fsdecode, command))):
+            raise NotImplementedError(channel.ask("refuse", "isolated child"))
+        changed = list(arguments)
+        given = arguments[_ENVIRONMENT]
+        changed[_ENVIRONMENT] = _with_our_folder(os.environ if given is None else given)
+        execute(child, command, *changed)
+        _register(child.pid)
+
+    module.Popen._execute_child = execute_in_the_test
+
+
+PATCHES: dict[str, Callable[[Any], None]] = {"subprocess": _patch_subprocess}

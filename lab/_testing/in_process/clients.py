@@ -1,0 +1,217 @@
+"""This module connects each KazooClient to a link of the test, and reports its events to ``remote_clients``.
+
+Each function wraps one of kazoo's methods, which it receives as its first argument.
+"""
+# ruff: noqa: SLF001 (kazoo has no public hooks)
+
+import os
+import sys
+from _socket import MSG_PEEK
+from collections.abc import Callable
+from contextvars import ContextVar
+from functools import wraps
+from itertools import count
+from typing import Any
+
+from . import channel, exceptions
+
+# kazoo wakes a connection with one zero byte for each request. With this byte, the test asks for a sync.
+ROUND_TRIP = b"\1"
+_Method = Callable[..., Any]
+_notifying: ContextVar[Any] = ContextVar("the client whose listeners this thread is calling", default=None)
+_request_numbers = count(1)
+
+
+def _tell(client: Any, *event: Any, descriptor: int | None = None) -> Any:
+    return channel.ask("event", client._test_number, *event, descriptor=descriptor)
+
+
+def _initialize(initialize: _Method, client: Any, *arguments: Any, **keywords: Any) -> None:
+    from kazoo.security import CREATOR_ALL_ACL
+
+    initialize(client, *arguments, **keywords)
+    if not keywords.get("connection_retry"):
+        client._connection.retry_sleeper.max_delay = channel.settings()["reconnect_s"]
+    if login := channel.settings()["login"]:  # the test's root admits only this login
+        client.auth_data = client.auth_data or {("digest", login)}
+        client.default_acl = client.default_acl or CREATOR_ALL_ACL
+    _join(client)
+
+
+def _join(client: Any) -> None:
+    """Get a link, and a chroot below the test's root."""
+    passwords = [login.partition(":")[2] or login for _, login in client.auth_data]
+    passwords += [(client._connection.sasl_options or {}).get("password"), client.keyfile_password]
+    answer = channel.ask("create", client.chroot, client._session_timeout / 1000, passwords)
+    client._test_number, hosts, client.chroot = answer
+    client._test_pid = os.getpid()
+    client.hosts = list(map(tuple, hosts))
+
+
+def _set_hosts(set_hosts: _Method, client: Any, *arguments: Any, **keywords: Any) -> None:
+    if not hasattr(client, "_test_number"):  # afterwards, the client keeps its link
+        set_hosts(client, *arguments, **keywords)
+
+
+def _start(start: _Method, client: Any, *arguments: Any, **keywords: Any) -> Any:
+    _leave_parent(client)
+    _tell(client, "starting", True)
+    try:
+        return start(client, *arguments, **keywords)
+    finally:
+        _tell(client, "starting", False)
+
+
+def _leave_parent(client: Any) -> None:
+    """Give a fork's copy of a client its own link."""
+    if client._test_pid != os.getpid():
+        _join(client)
+
+
+def _connect(start: _Method, connection: Any) -> None:
+    _leave_parent(connection.client)
+    start(connection)
+
+
+def _keep_connected(loop: _Method, connection: Any) -> None:
+    _tell(connection.client, "started", descriptor=connection._write_sock.fileno())
+    loop(connection)
+
+
+def _call(call: _Method, client: Any, request: Any, result: Any) -> Any:
+    if not hasattr(request, "_fields"):  # kazoo's own test tools send markers
+        return call(client, request, result)
+    stack = []
+    frame: Any = sys._getframe()
+    while frame := frame.f_back:
+        code = frame.f_code
+        module = str(frame.f_globals.get("__name__"))
+        if not module.startswith(("kazoo.", f"{__package__}.")):
+            stack.append((module, code.co_filename, code.co_qualname, frame.f_lineno or 0))
+    request.test_number = next(_request_numbers)
+    _tell(client, "request", request.test_number, request, stack)
+    was_queued = call(client, request, result)
+    if was_queued is False:
+        _tell(client, "no_reply", [request.test_number])
+    return was_queued
+
+
+def _fail_requests(fail: _Method, client: Any, state: str) -> None:
+    requests = [request for request, *_ in (*client._pending, *client._queue)]
+    _tell(client, "no_reply", [getattr(request, "test_number", 0) for request in requests])
+    fail(client, state)
+
+
+def _send(send: _Method, connection: Any, *timeouts: float) -> None:
+    from kazoo.protocol.serialization import Sync
+
+    if connection._read_sock.recv(1, MSG_PEEK) == ROUND_TRIP:
+        request = Sync("/")
+        request.is_round_trip = True
+        connection.client._queue.append((request, None))
+    send(connection, *timeouts)
+
+
+def _receive(receive: _Method, connection: Any, header: Any, buffer: bytes, offset: int) -> Any:
+    from kazoo.exceptions import ConnectionDropped
+
+    client = connection.client
+    request = client._pending[0][0]
+    if hasattr(request, "is_round_trip") and not header.err:
+        _tell(client, "round_trip")
+    elif hasattr(request, "test_number") and _tell(
+        client, "reply", request.test_number, header, buffer, offset
+    ):
+        raise ConnectionDropped("the test has lost a reply")
+    return receive(connection, header, buffer, offset)
+
+
+def _receive_watch(receive: _Method, connection: Any, buffer: bytes, offset: int) -> None:
+    _tell(connection.client, "watch", buffer, offset)
+    receive(connection, buffer, offset)
+
+
+def _change_state(change: _Method, client: Any, state: str) -> None:
+    _tell(client, "state", state, client._session_id, client._session_passwd)
+    change(client, state)
+
+
+def _notify(_: _Method, client: Any, state: str) -> None:
+    """Call the state listeners as kazoo does, and report what they raise."""
+    if client.state == state:
+        return
+    client.state = state
+    for listener in list(client.state_listeners):
+        before = _notifying.set(client)
+        try:
+            if listener(state) is True:
+                client.remove_listener(listener)
+        except Exception as error:
+            exceptions.report(error)
+            client.logger.exception("Error in connection state listener")
+        except SystemExit:
+            if "threading" in client.handler.name:
+                channel.ask("refuse", "listener exits")
+            raise
+        finally:
+            _notifying.reset(before)
+
+
+def _close(close: _Method, client: Any) -> None:
+    if _notifying.get() is client:
+        raise NotImplementedError(channel.ask("refuse", "listener waits"))
+    close(client)
+
+
+def _get(get: _Method, result: Any, block: bool = True, timeout: float | None = None) -> Any:
+    if block:
+        _check_wait(result)
+    return get(result, block, timeout)
+
+
+def _wait(wait: _Method, result: Any, timeout: float | None = None) -> Any:
+    _check_wait(result)
+    return wait(result, timeout)
+
+
+def _check_wait(result: Any) -> None:
+    client = _notifying.get()
+    # Without a session, a request fails at once, although another thread may deliver the error.
+    if client and client.handler is result._handler and client.state != "LOST" and not result.ready():
+        raise NotImplementedError(channel.ask("refuse", "listener waits"))
+
+
+def _wrap(owner: type, **wrappers: _Method) -> None:
+    def wrapped(method: _Method, wrapper: _Method) -> _Method:
+        return wraps(method)(lambda *arguments, **keywords: wrapper(method, *arguments, **keywords))
+
+    for name, wrapper in wrappers.items():
+        setattr(owner, name, wrapped(getattr(owner, name), wrapper))
+
+
+def _patch_kazoo(module: Any) -> None:
+    from kazoo.handlers.utils import AsyncResult
+
+    _wrap(
+        module.KazooClient,
+        __init__=_initialize,
+        set_hosts=_set_hosts,
+        start=_start,
+        _call=_call,
+        _notify_pending=_fail_requests,
+        _session_callback=_change_state,
+        _make_state_change=_notify,
+        _safe_close=_close,
+    )
+    _wrap(
+        module.ConnectionHandler,
+        start=_connect,
+        zk_loop=_keep_connected,
+        _send_request=_send,
+        _read_response=_receive,
+        _read_watch_event=_receive_watch,
+    )
+    _wrap(AsyncResult, get=_get, wait=_wait)
+
+
+PATCHES: dict[str, Callable[[Any], None]] = {"kazoo.client": _patch_kazoo}
