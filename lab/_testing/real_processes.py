@@ -193,11 +193,9 @@ class RealProcess(Process):
         self._hold_connection()  # the replay shows no event of a process that is paused or has crashed
         return self._remote_clients[client].receive(*event)
 
-    def _note_error(
-        self, key: bytes, classes: Sequence[Sequence[str]], message: str, traceback: str, ends_process: bool
-    ) -> None:
+    def _note_error(self, key: bytes, description: Sequence[Any], traceback: str, ends_process: bool) -> None:
         if key not in self._errors:
-            self._errors[key] = error = remote_errors.rebuild(classes, message)
+            self._errors[key] = error = remote_errors.rebuild(*description)
             error.add_note(f"It was raised in the process {self._name}.\n{traceback.rstrip()}")
             self._failures.add(error)
         if ends_process:

@@ -5,6 +5,8 @@ import sys
 import sysconfig
 from collections.abc import Sequence
 from contextlib import suppress
+from inspect import currentframe
+from types import FunctionType, TracebackType
 from typing import Any
 
 from lab._testing.own_modules import is_installed
@@ -12,7 +14,7 @@ from lab._testing.own_modules import is_installed
 _FRAME = re.compile(r'File "(.*)", line (\d+) in (.*)')
 
 
-def rebuild(classes: Sequence[Sequence[str]], message: str) -> Exception:
+def rebuild(classes: Sequence[Sequence[str]], message: str, places: Sequence[Any]) -> Exception:
     """Return an exception with the original's name and ``message``.
 
     It derives from the nearest class that the test has too, so that ``xfail(raises=...)`` recognizes it.
@@ -20,7 +22,26 @@ def rebuild(classes: Sequence[Sequence[str]], message: str) -> Exception:
     Args:
         classes: The module and the name of the original's class and of its bases, nearest first.
         message: The original's text.
+        places: The file, the line and the function of each frame of its traceback, outermost first.
     """
+    error = _instance(classes, message)
+    own = [place for place in places if _is_programs(place[0])] or places
+    return error.with_traceback(_traceback_at(*own[-1])) if own else error
+
+
+def _traceback_at(file: str, line: int, function: str) -> TracebackType:
+    """Return a traceback with which pytest shows this place as that of the failure."""
+    code = (lambda: currentframe()).__code__.replace(co_filename=file, co_firstlineno=line, co_name=function)
+    frame = FunctionType(code, {"currentframe": currentframe})()
+    return TracebackType(None, frame, -1, line)
+
+
+def _is_programs(file: str) -> bool:
+    is_library = file.startswith(("<", sysconfig.get_path("stdlib"))) or is_installed(file)
+    return not is_library and "/_zookeeper_test/" not in file
+
+
+def _instance(classes: Sequence[Sequence[str]], message: str) -> Exception:
     own_module, own_name = classes[0]
     # A traceback shows the msg of a SyntaxError.
     members = {"__module__": own_module, "__str__": lambda _: message, "msg": message}
@@ -39,8 +60,7 @@ def waiting_lines(dump: str, process: str) -> list[str]:
     lines = []
     for stack in dump.split("(most recent call first)"):
         for file, line, function in _FRAME.findall(stack):
-            is_library = file.startswith(("<", sysconfig.get_path("stdlib"))) or is_installed(file)
-            if not is_library and "/_zookeeper_test/" not in file:
+            if _is_programs(_unescape(file)):
                 lines.append(f"{_unescape(function)} in {process} is at {_unescape(file)}:{line}")
                 break
     return lines

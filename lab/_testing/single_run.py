@@ -199,10 +199,15 @@ class SingleRun:
             verdict = history.verdict
             if history.operations().operations:
                 chapters = [Chapter("History", history.operations(), verdict, history.model)]
-        self._tracer.verdict(verdict, "run")
+        self._tracer.verdict(Verdict(verdict.outcome, failure, verdict.witness), "run")
         title = self._request.test
         trace = build_trace(
-            self._tracer, title=title, simulated=self._is_simulated, seed=self._request.seed, root=self.root
+            self._tracer,
+            title=title,
+            simulated=self._is_simulated,
+            seed=self._request.seed,
+            workload="pytest",
+            root=self.root,
         )
         try:
             Path(self._request.replay).write_text(page(title, chapters, trace), encoding="utf-8")

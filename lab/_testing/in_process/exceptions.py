@@ -33,7 +33,10 @@ def report(error: BaseException | None, ends_process: bool = False) -> None:
     summary.stack[:] = [frame for frame in summary.stack if not frame.filename.startswith(channel.FOLDER)]
     classes = [(kind.__module__, kind.__name__) for kind in type(error).__mro__]
     key = vars(error).setdefault(_KEY, os.urandom(8))
-    channel.ask("fail", key, classes, str(summary), "".join(summary.format()), ends_process)
+    places = [(frame.filename, frame.lineno or 1, frame.name) for frame in summary.stack]
+    if isinstance(error, SyntaxError) and error.filename:
+        places.append((error.filename, error.lineno or 1, "<module>"))
+    channel.ask("fail", key, (classes, str(summary), places), "".join(summary.format()), ends_process)
 
 
 def _forget(error: BaseException) -> None:
