@@ -2,7 +2,8 @@
 
 Run it as ``python -m docs.generate.pictures``. The first table comes from the rule in
 ``app/jobs/pictures/metadata.py``. The others come from equalizing every kind of TIFF that tifffile can
-write. A test detects a stale page, but does not check the number of all kinds or of refused kinds.
+write, and from comparing each pixel with a separate computation in NumPy. The command prints how many kinds
+had each outcome. A test detects a stale page.
 """
 
 import dataclasses
@@ -23,6 +24,8 @@ def regenerated(page: str, tables: Mapping[str, Iterable[str]]) -> str:
     """Return ``page`` with each table's lines placed between ``<!-- NAME -->`` and ``<!-- end -->``."""
     for name, lines in tables.items():
         mark = f"<!-- {name} -->\n\n"
+        if name == "counts" and mark not in page:  # a page may leave them out
+            continue
         before, behind = page.split(mark)
         page = before + mark + "\n".join(lines) + "\n\n" + behind[behind.index("<!-- end -->") :]
     return page
@@ -75,9 +78,9 @@ def _missing(kinds: Iterable[Kind], taken: Iterable[Kind]) -> dict[str, set[str]
 def main() -> int:
     """Update the page. Return 1 if any TIFF gave a wrong result or was reported as damaged, else 0."""
     found = endings(every_kind())
-    PAGE.write_text(
-        regenerated(PAGE.read_text(encoding="utf-8"), metadata_table() | tiff_tables(found)), encoding="utf-8"
-    )
+    tables = metadata_table() | tiff_tables(found)
+    print(*tables["counts"])
+    PAGE.write_text(regenerated(PAGE.read_text(encoding="utf-8"), tables), encoding="utf-8")
     return int(any(outcome.said in ("wrong", "called damaged") for outcome in found.values()))
 
 

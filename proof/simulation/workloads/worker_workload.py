@@ -2,7 +2,9 @@
 
 It covers uploads, jobs, tasks, replica slots, quorum objects and the shared volume. The workers run the
 real code of ``app``, including the web application. Each runs in a process that can be partitioned,
-slowed, paused and killed.
+slowed, paused and killed. The faults also include job code that raises exceptions, power cuts (of the shared
+volume too), corrupted files, slow copies, and three workers that are down for ten minutes. Some seeds start
+with a thousand finished jobs in older formats.
 
 Users upload texts and inputs for a two-phase job under an idempotency key, and retry when in doubt.
 Meanwhile chunk_size changes. At the end all faults are healed, every job must end, and the run gets the

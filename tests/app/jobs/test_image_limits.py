@@ -69,9 +69,8 @@ def test_pictures_page_matches_the_result_for_every_kind():
 
     outcomes = [ending.said for ending in found.values()]
     assert set(outcomes) == {"exact", "refused"}
+    assert outcomes.count("exact") == 1878
     tables = pictures.tiff_tables(found)
-    assert f" kinds: {outcomes.count('exact'):,} exact, " in page
-    del tables["counts"]
     assert pictures.regenerated(page, tables) == page, "stale: python -m docs.generate.pictures"
 
 
