@@ -273,13 +273,13 @@ class Tracer:
     def _hide_login(self, credential: str) -> None:
         self.payloads.hide(credential.partition(":")[2] or credential)
 
-    def request(self, client: Any, request: Any) -> None:
-        """Record that a client sends a request."""
+    def request(self, client: Any, request: Any, caller: FrameType | None = None) -> None:
+        """Record that a client sends a request. ``caller`` replaces the stack of the current thread."""
         if (op := OPS.get(type(request).__name__)) is None:
             self._hide_login(getattr(request, "auth", ""))
             return
         cause = getattr(getcurrent(), self._attribute, _NO_CAUSE)
-        chain, sender = self._call_sites.chain(sys._getframe(2), cause.boundary)  # noqa: SLF001
+        chain, sender = self._call_sites.chain(caller or sys._getframe(2), cause.boundary)  # noqa: SLF001
         chain += cause.spawned_from
         # The request carries its number, because a server may execute it after its client has given up.
         request.trace_number = number = next(self._numbers)
