@@ -41,7 +41,7 @@ from app.web.server_sent_events import LOGS, PAGE, PLAIN, parse_event_number
 from app.web.upload_parser import ReceivedUpload, receive_upload
 from app.worker import Worker
 
-_DOWNLOAD = re.compile(r"(?P<id>[0-9a-f-]{36})_final\.[a-z0-9]{1,5}")
+_DOWNLOAD = re.compile(r"(?P<id>[0-9a-f-]{36})_final(\.[a-z0-9]{1,5})?")
 _PREVIEW = re.compile(r"(?P<id>[0-9a-f-]{36})_(?P<which>before|after)\.png")
 _JOB_ID = re.compile(r"[0-9a-f-]{36}")
 STATIC = Path(__file__).parent / "static"
