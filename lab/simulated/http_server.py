@@ -20,7 +20,7 @@ from lab.interrupts import Interrupted, Interrupts
 from lab.master_proxy import listen_on_free_port, report_port_change
 from lab.public_urls import access_instructions, allowed_host_settings
 from lab.simulated.laboratory import Laboratory
-from lab.workers import shared_environment
+from lab.workers import _upload_settings, shared_environment
 from lab.zookeeper.backends import UNREACHABLE
 
 _READY_S = 60.0  # virtual seconds; starting takes about three on any machine
@@ -42,6 +42,7 @@ def run(wanted: int, workers: int, *, as_json: bool) -> int:
             listeners = listen_on_free_port(wanted)
             report_port_change(wanted, port := listeners[0].getsockname()[1])
             settings = {**shared_environment(workers), **allowed_host_settings([port], os.environ)}
+            settings |= _upload_settings(workers)
             laboratory = Laboratory(Path(folder), settings, workers)
             interrupts.until(laboratory.is_whole, _READY_S)
             for listener in listeners:
