@@ -34,6 +34,16 @@ def test_pipes_work_after_monkey_patch():
     eventlet.monkey_patch()
     test_a_thread_reads_while_another_fills_the_pipe()
 
+def test_output_has_no_buffer_after_monkey_patch():
+    eventlet.monkey_patch()
+    with subprocess.Popen(["cat"], stdin=PIPE, stdout=PIPE) as cat:
+        cat.stdin.write(b"a")
+        assert cat.stdout.read(100) == b"a"
+
+def test_a_command_may_ignore_its_input_after_monkey_patch():
+    eventlet.monkey_patch()
+    assert subprocess.run(["true"], input=bytes(300_000)).returncode == 0
+
 def test_os_system_stops_the_green_threads_of_an_eventlet_program():
     KazooClient(handler=SequentialEventletHandler())
     eventlet.spawn_after(0.1, go)
