@@ -5,12 +5,16 @@ begins with the guarantee that is broken if the assertion fails.
 """
 
 import random
+import time
+from contextlib import suppress
 from functools import partial
+from itertools import groupby
 
 import eventlet
 import pytest
-from kazoo.exceptions import ConnectionLoss
+from kazoo.exceptions import ConnectionLoss, NodeExistsError, SessionExpiredError
 
+import demo_hard_quorum as script
 from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient, R, W
 
 SEES_THE_LAST_WRITE = "Once a write is complete, no later read may return an older value"
@@ -22,7 +26,49 @@ ALL = list(range(1, N + 1))
 NEEDED = max(R, W)
 FIRST, LAST = ALL[:NEEDED], ALL[-NEEDED:]  # two quorums that overlap as little as possible
 
-pytestmark = pytest.mark.zookeeper(seeds=5)
+pytestmark = pytest.mark.zookeeper(seeds=2)
+# A fault at a chosen place needs exact timing, but no luck.
+placed_fault = pytest.mark.zookeeper(seeds=1, simulated=True, limit_s=3000)
+
+
+class Steps:
+    """Places a fault at each step of a role in turn. A step is the sending of a request, or its reply."""
+
+    def __init__(self):
+        self.remaining = 0
+        self.fault = None
+        self.place = None
+
+    def follow(
+        self, zk, requests=("create", "delete", "ensure_path", "exists", "get", "get_children", "set")
+    ):
+        """Count the steps of the client ``zk``, and return it."""
+        for name in requests:
+            setattr(zk, name, partial(self.request, name, getattr(zk, name)))
+        return zk
+
+    def request(self, name, send, path, *args, **kwargs):
+        self.reach(f"before its {name} of {path}")
+        reply = send(path, *args, **kwargs)
+        self.reach(f"after its {name} of {path}")
+        return reply
+
+    def reach(self, place):
+        self.remaining -= 1
+        if self.remaining == 0:
+            self.place = place
+            self.fault()
+
+    def each(self, fault):
+        """Yield 1, 2, 3 and so on, and call ``fault`` at that step, until the role has no more steps."""
+        self.fault = fault
+        for number in range(1, 41):  # a role that polls has no last step
+            self.remaining = number
+            self.place = "after its last step"
+            yield number
+            if self.remaining > 0:
+                break
+        self.remaining = 0
 
 
 class DistantClient(QuorumClient):
@@ -62,6 +108,25 @@ def holders(client, value):
     """Return the numbers of the replicas whose znodes contain ``value``."""
     client.zk.retry(client.zk.sync, "/objects")  # this client's server may lag
     return [i for i in ALL if value in client.zk.get(f"/objects/x/replica_{i}")[0]]
+
+
+def before_each(zk, request, action):
+    """Let ``zk`` call ``action(i)`` before each ``request``, "get" or "set", to a replica i."""
+    send = getattr(zk, request)
+
+    def act_and_send(path, *args, **kwargs):
+        if "replica_" in path:
+            action(int(path.rpartition("_")[2]))
+        return send(path, *args, **kwargs)
+
+    setattr(zk, request, act_and_send)
+
+
+def lose_request(error):
+    """Raise ``error``. If it is None, hang instead."""
+    if error:
+        raise error
+    eventlet.Event().wait()
 
 
 def result_of(operation, *arguments):
@@ -184,6 +249,7 @@ def test_a_restarted_client_continues_after_the_existing_versions(zookeeper, cli
     )
 
 
+@pytest.mark.zookeeper(seeds=5)
 def test_a_replica_keeps_the_newest_of_many_concurrent_writes(zookeeper, client):
     counters = random.sample(range(1, 13), 12)
 
@@ -191,7 +257,7 @@ def test_a_replica_keeps_the_newest_of_many_concurrent_writes(zookeeper, client)
 
     counter, _ = client.read_replica("x", 1).version
     assert counter == 12, (
-        f"{KEEPS_THE_NEWEST}. Replica 1 got the versions {counters} at the same time, "
+        f"{KEEPS_THE_NEWEST}. /objects/x/replica_1 got the versions {counters} at the same time, "
         f"and now has version {counter} instead of 12."
     )
 
@@ -242,7 +308,6 @@ def test_a_read_does_not_go_back_between_two_writes_with_the_same_counter(client
     )
 
 
-@pytest.mark.zookeeper(seeds=15)
 def test_a_replica_is_fresh_although_the_readers_server_may_lag(zookeeper, client):
     reader = QuorumClient(zookeeper.client("reader"))
 
@@ -251,8 +316,8 @@ def test_a_replica_is_fresh_although_the_readers_server_may_lag(zookeeper, clien
 
         found, _ = reader.read_replica("x", 1).version
         assert found == counter, (
-            f"{SEES_THE_LAST_WRITE}. Replica 1 has acknowledged version {counter}, but a client of "
-            f"another ZooKeeper server then found version {found} there."
+            f"{SEES_THE_LAST_WRITE}. /objects/x/replica_1 has acknowledged version {counter}, but a "
+            f"client of another ZooKeeper server then found version {found} there."
         )
 
 
@@ -273,13 +338,397 @@ def test_the_replicas_agree_after_concurrent_writes(zookeeper, client):
     )
 
 
-@pytest.mark.zookeeper(seeds=30, limit_s=300)
+@placed_fault
+def test_payloads_of_every_allowed_size_are_stored_whole(client):
+    for size in (1, script.MAX_PAYLOAD_BYTES, 0):
+        write_on(client, b" " * size, FIRST)
+
+        found = len(read_on(client, LAST))
+        assert found == size, f"{SEES_THE_LAST_WRITE}. {size} bytes were written, but {found} were read."
+
+
+@placed_fault
+def test_an_invalid_payload_is_refused_before_any_request(client):
+    before_each(client.zk, "set", lambda _: pytest.fail("A payload that no znode can hold must not be sent."))
+
+    for payload in ("text", bytes(2**20)):
+        with pytest.raises((TypeError, ValueError)):
+            client.quorum_write(payload, "x")
+
+
+@placed_fault
+def test_creating_an_object_changes_no_stored_value(client):
+    write_on(client, b"red", ALL)
+
+    with suppress(NodeExistsError):
+        client.create_object("x")
+    client.create_object("y")
+    empty = client.quorum_read("y")
+    client.quorum_write(b"blue", "y")
+
+    found = [empty, client.quorum_read("y"), client.quorum_read("x")]
+    assert found == [b"", b"blue", b"red"], (
+        f"{SEES_THE_LAST_WRITE}. /objects/y was empty and then blue, and x is red. Reads gave {found}."
+    )
+
+
+@placed_fault
+def test_a_client_may_crash_while_it_creates_an_object(zookeeper, client):
+    def creator(name):
+        QuorumClient(zookeeper.client()).create_object(name)
+
+    for number, step in enumerate(["", *(f"/replica_{i}" for i in ALL)]):
+        name = f"y{number}"
+        process = zookeeper.start(creator, name)
+        process.crash(after_write=f"/objects/{name}{step}")
+        process.wait()
+
+        with suppress(NodeExistsError):
+            client.create_object(name)
+        eventlet.sleep(10)  # the creator's session expires
+
+        found = sorted(client.zk.get_children(f"/objects/{name}"))
+        assert len(found) == N, (
+            f"An object must have {N} replicas. After a crash, /objects/{name} has {found}."
+        )
+
+
+@placed_fault
+@pytest.mark.parametrize("sizes", [(W, R), (N - 1, 2), (2, N - 1)], ids=["own sizes", "large W", "large R"])
+def test_operations_need_exactly_their_quorums(client, monkeypatch, sizes):
+    w, r = sizes
+    monkeypatch.setattr(script, "W", w)
+    monkeypatch.setattr(script, "R", r)
+    before_each(client.zk, "set", lambda i: eventlet.sleep(i / 5))
+
+    for count in range(N, -1, -1):
+        set_alive(client, ALL[:count])
+        value = b"value-%d" % count
+        result = write(client, value)
+        stored = holders(client, value)
+        eventlet.sleep(5)
+
+        situation = f"With W={w}, R={r} and {count} live replicas"
+        expected = "complete" if count >= max(w, r) else "refused"
+        assert result == expected, f"{situation}, a write must be {expected}. It is {result}."
+        assert result == "refused" or len(stored) >= w, (
+            f"A write is complete only when W replicas have stored it. {situation}, only {stored} had it."
+        )
+        stored = holders(client, value)
+        assert set(stored) <= set(ALL[:count]), f"A dead replica must not change. {situation}, {stored} did."
+        found = result_of(client.quorum_read, "x")
+        assert count >= r or found == "refused", f"{situation}, a read must be refused. It gave {found!r}."
+
+
+@placed_fault
+@pytest.mark.parametrize("operation", ["read", "write"])
+@pytest.mark.parametrize("delay_s", [0, 0.5], ids=["first to reply", "last to reply"])
+def test_one_replica_with_the_newest_version_is_enough(zookeeper, client, operation, delay_s):
+    user = QuorumClient(zookeeper.client("user"))
+    before_each(user.zk, "get", lambda i: eventlet.sleep(delay_s if i == overlap else 0.2))
+
+    for overlap in ALL:
+        others = [i for i in ALL if i != overlap]
+        set_alive(client, ALL)
+        # Everything but the counter favours the old value: its id, its text, and the time of its last set.
+        for i in [overlap, *others[: W - 1]]:
+            client.write_replica("x", i, (10**overlap, b"a"), b"new")
+        for i in others[W - 1 :]:
+            for behind in (5, 4, 3):
+                client.write_replica("x", i, (10**overlap - behind, b"z"), b"older")
+        alive = sorted([overlap, *others[N - NEEDED :]])
+
+        if operation == "write":
+            write_on(user, b"last", alive)
+        found = read_on(user, alive)
+
+        expected = b"last" if operation == "write" else b"new"
+        assert found == expected, (
+            f"{SEES_THE_LAST_WRITE}. A {operation} of replicas {alive} had to find the newest version in "
+            f"/objects/x/replica_{overlap}. The object's value is {found!r} and not {expected!r}."
+        )
+
+
+@placed_fault
+@pytest.mark.parametrize("operation", ["read", "write"])
+def test_a_value_is_on_w_replicas_at_the_answer(zookeeper, client, operation):
+    user = QuorumClient(zookeeper.client("user"))
+    before_each(user.zk, "set", lambda i: eventlet.sleep(i / 5))
+    before_each(user.zk, "get", lambda i: eventlet.sleep(i / 20))
+
+    for count in range(1, W):
+        for unfinished in (FIRST[:count], FIRST[-count:]):
+            counter, _ = max(client.read_replica("x", i).version for i in ALL)
+            value = b"pink-%d." % counter
+            for i in ALL:  # two writes have chosen the same counter
+                client.write_replica("x", i, (counter + 1, b"a"), b"red")
+            for i in unfinished:
+                client.write_replica("x", i, (counter + 1, b"b"), value)
+
+            if operation == "write":
+                write_on(user, value, ALL)
+            else:
+                value = read_on(user, ALL)
+
+            stored = holders(client, value)
+            assert len(stored) >= W, (
+                f"A {operation} may end only when W={W} replicas have its value, or a read can miss it. "
+                f"At the answer, only replicas {stored} have {value!r}."
+            )
+            eventlet.sleep(3)
+
+
+@placed_fault
+def test_a_read_orders_writes_with_the_same_counter_as_the_replicas_do(client):
+    for counter, overlap in enumerate(ALL[: N - W + 1], 1):
+        set_alive(client, ALL)
+        for i in ALL:
+            client.write_replica("x", i, (counter, b"a"), b"red")
+        for i in {overlap, *ALL[N - W + 1 :]}:
+            client.write_replica("x", i, (counter, b"b"), b"pink")
+
+        found = read_on(client, FIRST)
+
+        assert found == b"pink", (
+            f"{SEES_THE_LAST_WRITE}. pink has the same counter as red, but a greater id, and was sent to "
+            f"/objects/x/replica_{overlap}. A read of replicas {FIRST} returned {found!r}."
+        )
+
+
+@placed_fault
+def test_concurrent_writes_never_share_a_version(zookeeper, client, monkeypatch):
+    monkeypatch.setattr(time, "time", lambda: 1000.0)  # two machines can read the same time
+    monkeypatch.setattr(time, "time_ns", lambda: 1000 * 10**9)
+    versions = {}
+
+    class Unheard(QuorumClient):
+        def write_replica(self, object_id, i, version, value):
+            versions[value] = tuple(version)
+            raise TimeoutError
+
+    writers = [Unheard(zookeeper.client(name)) for name in "ab"] * 30
+    zookeeper.run(*(partial(write, writer, b"%d" % number) for number, writer in enumerate(writers)))
+
+    assert len(set(versions.values())) == len(writers), (
+        "Two values must never have the same version, or the replicas cannot order them. "
+        f"{len(writers)} concurrent writes of two clients chose {len(set(versions.values()))} versions."
+    )
+
+
+@placed_fault
+def test_the_later_write_wins_although_the_clock_goes_back(zookeeper, client, monkeypatch):
+    writers = [client, client, QuorumClient(zookeeper.client("other"))] * 5
+    monkeypatch.setattr(time, "time", lambda: 1000.0 - number)
+    monkeypatch.setattr(time, "time_ns", lambda: (1000 - number) * 10**9)
+
+    for number, writer in enumerate(writers):
+        value = b"value-%d" % number
+        write(writer, value)
+
+        stored = holders(client, value)
+        assert len(stored) >= W, f"{NEEDS_W}. After the write of {value!r}, replicas {stored} have it."
+
+
+@placed_fault
+@pytest.mark.parametrize("rival", ["older", "newer"])
+def test_a_replica_keeps_the_newer_version_if_a_write_comes_at_any_step(zookeeper, client, rival):
+    steps = Steps()
+    writer = QuorumClient(steps.follow(zookeeper.client("writer")))
+    versions = []
+
+    def interfere():
+        versions.append((counter, b"a" if rival == "older" else b"c"))
+        client.write_replica("x", 1, versions[-1], b"red")
+        writer.zk.sync("/objects")
+
+    for counter in steps.each(interfere):
+        versions[:] = [(counter, b"b")]
+        writer.write_replica("x", 1, versions[0], b"red")
+
+        found = tuple(client.read_replica("x", 1).version)
+        assert found == max(versions), (
+            f"A replica must keep the newest version that it has acknowledged. It has {found} out of "
+            f"{versions}. Another write interrupted the writer {steps.place}."
+        )
+
+
+@placed_fault
+def test_a_write_that_always_comes_second_is_not_forced_or_acknowledged(zookeeper, client):
+    writer = QuorumClient(zookeeper.client("writer"))
+    counters = list(range(30, 0, -1))
+    send = writer.zk.set
+
+    def come_second(path, value, version=-1):
+        assert version != -1, f"{KEEPS_THE_NEWEST}. A set of {path} has no condition."
+        if counters:
+            client.write_replica("x", 1, (counters.pop(), b"a"), b"red")
+        return send(path, value, version)
+
+    writer.zk.set = come_second
+
+    with suppress(TimeoutError):  # giving up is no acknowledgement
+        writer.write_replica("x", 1, (99, b"a"), b"pink")
+        assert holders(client, b"pink") == [1], (
+            f"{NEEDS_W}. After many conflicts, /objects/x/replica_1 acknowledged pink without storing it."
+        )
+
+
+@placed_fault
+def test_a_read_of_a_replica_first_lets_its_server_catch_up(zookeeper, client):
+    zk = zookeeper.client("reader")
+    reader = QuorumClient(zk)
+    stale = {}
+    get, sync, transaction = zk.get, zk.sync, zk.transaction
+    # This server lags until a request passes through the leader.
+    zk.get = lambda path, **kwargs: stale.get(path) or get(path, **kwargs)
+    zk.sync = lambda path: stale.clear() or sync(path)
+    zk.transaction = lambda: stale.clear() or transaction()
+
+    for value in (b"red", b"green"):
+        eventlet.sleep(0.1)
+        stale.update({path: get(path) for path in (f"/objects/x/replica_{i}" for i in ALL)})
+        write_on(client, value, ALL)
+
+        found = reader.quorum_read("x")
+        assert found == value, f"{SEES_THE_LAST_WRITE}. A lagging server gave {found!r} and not {value!r}."
+
+
+@placed_fault
+@pytest.mark.parametrize("lost", ["get", "set"])
+@pytest.mark.parametrize("error", [ConnectionLoss, SessionExpiredError, None])
+def test_a_replica_that_does_not_reply_counts_as_dead(zookeeper, client, lost, error):
+    user = QuorumClient(zookeeper.client("user"))
+    needed, failure = (NEEDED, "refused") if lost == "get" else (W, "in doubt")
+    before_each(user.zk, lost, lambda i: lose_request(error) if i <= N - replies else eventlet.sleep(0.3))
+
+    for replies, expected in ((needed, "complete"), (needed - 1, failure), (0, failure), (N, "complete")):
+        result = "still waiting"
+        with eventlet.Timeout(5 * script.REPLICA_TIMEOUT_S, False):
+            result = write(user, b"value-%d" % replies)
+
+        assert result == expected, (
+            f"A write must be {expected} if {replies} of {N} replicas reply to its {lost}. It is {result}."
+        )
+
+
+@placed_fault
+def test_a_write_is_in_doubt_if_its_replicas_die_after_it_has_read_them(client):
+    class Overtaken(QuorumClient):
+        def write_replica(self, object_id, i, *args, **kwargs):
+            if i >= W:
+                client.zk.delete(f"/nodes/worker-{i}", recursive=True)
+            return super().write_replica(object_id, i, *args, **kwargs)
+
+    result = write(Overtaken(client.zk), b"red")
+
+    assert result == "in doubt", f"{NEEDS_W}. Only {W - 1} stayed alive, but the write is {result}."
+
+
+@placed_fault
+@pytest.mark.skipif(NEEDED == N, reason="every operation needs all replicas")
+def test_no_write_waits_for_a_replica_that_hangs(client, monkeypatch):
+    monkeypatch.setattr(script, "REPLICA_TIMEOUT_S", 1000)
+    before_each(client.zk, "get", lambda i: lose_request(None) if i == 1 else None)
+
+    for number in range(1, 61):
+        result = "still waiting"
+        with eventlet.Timeout(script.REPLICA_TIMEOUT_S / 10, False):
+            result = write(client, b"red")
+
+        assert result == "complete", (
+            f"A quorum must not wait for a replica that hangs. Write {number} is {result}."
+        )
+
+
+@placed_fault
+def test_many_concurrent_operations_all_succeed(zookeeper, client):
+    write_on(client, b"red", ALL)
+    send = client.zk.get_async
+    waiting = []
+
+    def count_and_send(*args, **kwargs):
+        waiting[:] = [request for request in waiting if not request.ready()]
+        assert len(waiting) < 280, "A real client stalls at 280 concurrent requests, so they need a limit."
+        waiting.append(send(*args, **kwargs))
+        return waiting[-1]
+
+    client.zk.get_async = count_and_send
+    zookeeper.slow(client.zk, 0.05)
+
+    results = zookeeper.run(
+        *[partial(write, client, b"red"), *[partial(result_of, client.quorum_read, "x")] * 14] * 4
+    )
+
+    assert set(results) == {"complete", b"red"}, (
+        f"Concurrent operations must succeed while all replicas are alive. Their results are {set(results)}."
+    )
+
+
+@placed_fault
+@pytest.mark.parametrize("meanwhile", ["a read", "a read and a write"])
+@pytest.mark.parametrize("fault", ["crashed", "paused", "lost its messages"])
+@pytest.mark.parametrize("role", ["writer", "reader"])
+def test_a_role_may_crash_or_stall_after_any_step(zookeeper, client, role, fault, meanwhile):
+    steps = Steps()
+    results = []
+
+    def victim():
+        zk = steps.follow(zookeeper.client(), ["set"])  # no other step changes anything
+        before_each(zk, "set", travel)
+        user = QuorumClient(zk)
+        results.append(write(user, b"pink") if role == "writer" else result_of(user.quorum_read, "x"))
+        eventlet.sleep(2)
+
+    def travel(i):
+        is_before_the_fault = steps.remaining > 0
+        eventlet.sleep(i / 10)
+        if fault == "lost its messages" and is_before_the_fault and steps.remaining <= 0:
+            raise ConnectionLoss
+
+    def strike():
+        process.crash() if fault == "crashed" else process.pause()
+        if fault == "lost its messages":
+            raise ConnectionLoss
+
+    for _ in steps.each(strike):
+        results.clear()
+        write_on(client, b"red", FIRST)
+        if role == "reader":  # it finds an unfinished write
+            counter, _ = max(client.read_replica("x", i).version for i in FIRST)
+            client.write_replica("x", 1, (counter + 1, b"a"), b"pink")
+        process = zookeeper.start(victim)
+        eventlet.sleep(1.5)
+
+        restarted = QuorumClient(client.zk)
+        values = [b"red", restarted.quorum_read("x")]
+        if meanwhile == "a read and a write":
+            restarted.quorum_write(b"blue", "x")
+            values.append(b"blue")
+        if fault != "crashed" and steps.remaining <= 0:
+            process.resume()
+        process.wait()
+        values += [read_on(restarted, alive) for alive in ([*FIRST[:-1], N], LAST)]
+
+        situation = f"The {role} {fault} {steps.place}. The object had these values in turn: {values}."
+        changes = [value for value, _ in groupby(values)]
+        assert len(changes) == len(set(changes)), f"{NEVER_GOES_BACK}. {situation}"
+        assert results not in (["complete"], [b"pink"]) or b"red" not in values[2:], (
+            f"{SEES_THE_LAST_WRITE}. {situation}"
+        )
+        assert (role, results) != ("writer", ["refused"]) or b"pink" not in values, (
+            f"A refused write must change nothing. {situation}"
+        )
+
+
+@pytest.mark.zookeeper(seeds=6, limit_s=600)
 def test_the_object_is_linearizable_under_random_faults(zookeeper, client):
     history = zookeeper.history(refused=NoQuorum, in_doubt=OutcomeUnknown)
     users = {name: DistantClient(zookeeper.client(name)) for name in "abcd"}
 
     def read_and_write(name):
-        for number in range(12):
+        for number in range(24):
+            if number % 2:
+                eventlet.sleep(1 - time.monotonic() % 1)  # the users go on together, at the next full second
             if number == 0 or random.random() < 0.25:
                 value = f"{name}{number}".encode()
                 history.write(name, value, partial(users[name].quorum_write, value, "x"))
@@ -287,9 +736,9 @@ def test_the_object_is_linearizable_under_random_faults(zookeeper, client):
                 history.read(name, partial(users[name].quorum_read, "x"))
 
     def kill_and_restart_replicas():
-        for _ in range(10):
+        for _ in range(30):
             set_alive(client, random.sample(ALL, random.randint(NEEDED, N)))
-            eventlet.sleep(random.uniform(0, 0.3))
+            eventlet.sleep(random.uniform(0, 1))
 
     with zookeeper.random_faults(*(user.zk for user in users.values())):
         zookeeper.run(kill_and_restart_replicas, *(partial(read_and_write, name) for name in users))

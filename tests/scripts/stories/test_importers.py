@@ -1,7 +1,7 @@
 """These tests use and extend the scripts' classes, as a student's own program does."""
 
 import pytest
-from kazoo.exceptions import ConnectionLoss
+from kazoo.exceptions import ConnectionLoss, NodeExistsError
 
 import demo_easy_eventual as easy
 import demo_hard_quorum as hard
@@ -27,6 +27,14 @@ def test_a_payload_of_1000_kib(zookeeper, tmp_path):
     medium.Backup(zookeeper.client(), tmp_path / "backup")
     primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
     assert primary.master_synchronous_write(bytes(1000 * 1024))["status"] == "success"
+
+
+@pytest.mark.parametrize("existing", [1, 3])
+def test_an_object_with_an_existing_replica_cannot_be_created(zookeeper, existing):
+    client = hard.QuorumClient(zookeeper.client())
+    client.zk.ensure_path(f"/objects/x/replica_{existing}")
+    with pytest.raises(NodeExistsError):
+        client.create_object("x")
 
 
 def test_a_response_may_be_zero(zookeeper):
