@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from operator import itemgetter
 from typing import Any
 
-from app.trace.format import DEMO, OUTSIDE, Event, Trace
+from app.trace.format import _RUN_ENDED, DEMO, OUTSIDE, Event, Trace
 from app.trace.observed_znodes import ObservedZnodes, confirmed_writes
 from app.trace.tracer import ClientNames, RawTrace, Tracer
 from app.trace.watch_causes import WatchCauses
@@ -118,9 +118,8 @@ class _Assembler:
     def finish(self) -> list[Event]:
         for request in self._requests:
             if not request.has_ended:
-                reason = "the run ended first"
                 event = {"kind": "no_reply", "at_ns": self._at_ns, "request": request.event["request"]}
-                self._emit(event | _attribution(request.event) | {"reason": reason})
+                self._emit(event | _attribution(request.event) | {"reason": _RUN_ENDED})
         self._watches.attribute()
         return self._events
 
@@ -275,10 +274,12 @@ class _Assembler:
             return
         request.has_ended = True
         owner = None
+        part_owners = {}
         if "path" in event or "owner_session" in event or any(event.get("parts", ())):
             owner = self._convert_paths(event).pop("owner", None)
-            for part in event.get("parts", ()):
-                part.pop("owner", None)
+            for part, result in zip(request.event.get("parts", ()), event.get("parts", ()), strict=False):
+                if "owner" in result:
+                    part_owners[part["path"]] = result.pop("owner")
         _inherit(event, request.event)
         if not self._emit(event) or event["kind"] == "no_reply":
             return
@@ -287,7 +288,7 @@ class _Assembler:
             return
         for change in confirmed_writes(request.event, event):
             self._watches.changed(change, request.event)
-        for change in self._observed.changes(request.event, event, owner):
+        for change in self._observed.changes(request.event, event, owner, part_owners):
             is_own_write = request.event["op"] in _WRITES
             attribution = _attribution(event) | (
                 {"request": event["request"]} if is_own_write else {"operation": None}

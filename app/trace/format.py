@@ -23,6 +23,8 @@ DEMO = "demo"
 # The prefix of a path that is outside the run's root znode.
 OUTSIDE = "/.."
 
+# The reason of a ``no_reply`` event whose request was still under way at the end.
+_RUN_ENDED = "the run ended first"
 _EVENTS_AT_ONCE = 100
 _ROOM_FOR_ENDING = 1000
 

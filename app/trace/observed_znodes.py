@@ -4,7 +4,7 @@ A read may come from a server that lags behind. A reply therefore counts only if
 of the last known state of the znode.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from app.trace.format import Event
 
@@ -26,25 +26,30 @@ class ObservedZnodes:
     def __init__(self) -> None:
         self._known: dict[str, tuple[int, bool]] = {}  # the zxid of the state, and whether the znode exists
 
-    def changes(self, request: Event, reply: Event, owner: str | None) -> Iterator[Event]:
+    def changes(
+        self, request: Event, reply: Event, owner: str | None, part_owners: Mapping[str, str] | None = None
+    ) -> Iterator[Event]:
         """Yield the fields of a ``znode`` event for each change that a reply reveals.
 
         Args:
             request: The request.
             reply: Its reply.
             owner: The participant that owns the znode that was read or set, if the znode is ephemeral.
+            part_owners: The owner of each ephemeral znode that a transaction has set, by its path.
         """
         is_read = request["op"] in ("get", "exists", "children")
         if is_read and (reply.get("error") == "NoNode" or reply.get("exists") is False):
             if self._is_news(request["path"], reply["zxid"]):
                 yield from self._absent(request["path"], reply["zxid"])
         elif "error" not in reply:
-            yield from self._revealed(request, reply, owner)
+            yield from self._revealed(request, reply, owner, part_owners or {})
 
-    def _revealed(self, request: Event, reply: Event, owner: str | None) -> Iterator[Event]:
+    def _revealed(
+        self, request: Event, reply: Event, owner: str | None, part_owners: Mapping[str, str]
+    ) -> Iterator[Event]:
         # The parts of a transaction share one zxid, and several of them may write the same znode.
         written: set[str] = set()
-        creators: dict[str, str | None] = {}
+        creators: dict[str, str | None] = dict(part_owners)
         for part, result in zip(request.get("parts", [request]), reply.get("parts", [reply]), strict=True):
             if part["op"] not in ("get", *_CHANGES):
                 continue
