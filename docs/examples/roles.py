@@ -2,7 +2,7 @@
 
     python roles.py worker       prints its copy of the configuration
     python roles.py master       changes the configuration
-    python roles.py backup       stores and acknowledges jobs
+    python roles.py backup       stores and acknowledges jobs; run only one, because two would share a folder
     python roles.py primary      writes orders, and prints the answers
     python roles.py replica 1    keeps replica 1 alive; start at least three, with the numbers 1 to 5
     python roles.py client       writes and reads the replicated object
@@ -11,23 +11,24 @@ Every role repeats its work every two seconds, and ends after five minutes or at
 the znode ROOT, on the servers in ZK_HOSTS. docs/guides/term-project.md uses this file in three ways.
 """
 
+import logging
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NodeExistsError
+from kazoo.exceptions import KazooException, NodeExistsError
 
 from demo_easy_eventual import Master, TooManyConflicts, Worker
 from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient
-from demo_medium_primary_backup import NO_REPLY, Backup, Primary, connect, say
+from demo_medium_primary_backup import NO_REPLY, ZK_HOSTS, Backup, Primary, connect, say
 
 ROOT = "/roles"  # choose another one if you share the servers with other students
 INTERVAL_S = 2
-LIFETIME_S = 300  # a process in a pod goes on after you have closed the terminal, so it must end by itself
+LIFETIME_S = 300  # a process in a pod can outlive its terminal, so it must end by itself
 
 
 def rounds() -> Iterator[int]:
@@ -89,7 +90,7 @@ def client(zk: KazooClient) -> None:
     """Write and read one value in every round, through ``zk``."""
     quorum = QuorumClient(zk)
     with suppress(NodeExistsError):  # an earlier client has created the object
-        quorum.create_object("x")
+        zk.retry(quorum.create_object, "x")
     for number in rounds():
         try:
             quorum.quorum_write(b"value-%d" % number, "x")
@@ -104,9 +105,15 @@ def main(arguments: list[str]) -> None:
     is_replica = arguments in (["replica", str(i)] for i in range(1, N + 1))
     if not is_replica and " ".join(arguments) not in roles:
         sys.exit(f"name one role: {', '.join(roles)}, or replica with a number from 1 to {N}")
-    with connect() as zk:
-        zk.ensure_path(ROOT)
-    with connect(ROOT) as zk, suppress(KeyboardInterrupt):
+    logging.getLogger("kazoo.client").setLevel(logging.ERROR)  # it warns of every attempt to connect
+    with suppress(KeyboardInterrupt), ExitStack() as session:
+        try:
+            with connect() as zk:
+                zk.ensure_path(ROOT)
+            zk = session.enter_context(connect(ROOT))
+        except (*NO_REPLY, KazooException, ValueError) as error:
+            remedy = "start a server, and check ZK_HOSTS and ZK_AUTH"
+            sys.exit(f"cannot use ZooKeeper at {ZK_HOSTS} ({error!r}): {remedy}")
         if is_replica:
             replica(zk, arguments[1])
         else:

@@ -2,9 +2,11 @@
 
 import os
 import shutil
+import socket
 import subprocess
 import sys
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -59,6 +61,36 @@ def test_an_unknown_role_gets_one_line(folder, words):
     process = python("roles.py", *words, cwd=folder)
 
     assert (process.returncode, process.stdout, process.stderr.count("\n")) == (1, "", 1)
+
+
+@pytest.mark.parametrize("port", ["none", pytest.param("closed", marks=pytest.mark.slow)])
+def test_a_role_without_a_server_gets_one_line(folder, port):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        hosts = f"127.0.0.1:{closed.getsockname()[1] if port == 'closed' else port}"
+        process = python("roles.py", "worker", cwd=folder, env=os.environ | {"ZK_HOSTS": hosts})
+
+    assert (process.returncode, process.stderr.count("\n")) == (1, 1), process.stderr
+    assert "ZK_HOSTS" in process.stderr
+
+
+@pytest.fixture(scope="module")
+def mishaps(folder):
+    (folder / "fenced_deposit.py").write_text(
+        "\n".join([CRASH, PAUSE, FENCING, "deposit()"]), encoding="utf-8"
+    )
+    shutil.copy(Path(__file__).with_name("term_project_mishaps.py"), folder / "test_mishaps.py")
+    return run_pytest(folder, "test_mishaps.py", "--zookeeper", "simulated", "--zookeeper-seeds", "2")
+
+
+@pytest.mark.parametrize("faults", ["pause", "lost reply", "lost reply and pause"])
+def test_the_fenced_deposit_reports_what_is_stored(mishaps, faults):
+    assert mishaps[f"test_deposit[{faults}]"] is None
+
+
+@pytest.mark.parametrize("fault", ["crash", "lost reply"])
+def test_a_client_works_after_a_fault_in_the_creation_of_the_object(mishaps, fault):
+    assert mishaps[f"test_creation[{fault}]"] is None
 
 
 @pytest.mark.slow
