@@ -12,7 +12,10 @@ _STATIC = Path(__file__).parent / "static"
 # The modules of each folder, in dependency order.
 _MODULES = {
     "shared": ("compressed_json", "dom", "ruler", "time_window", "keyboard_shortcuts"),
-    "replay": ("track", "cluster", "diagram", "svg_file", "details", "player", "controls", "panel", "viewer"),
+    "replay": (
+        "track", "cluster", "znode_tree", "failure", "diagram", "svg_file", "details", "player", "controls",
+        "panel", "viewer",
+    ),
     "history": (
         "scene", "canvas_style", "operation_drawing", "lane_drawing", "overview", "descriptions", "chart",
         "history_view",
@@ -34,7 +37,7 @@ def replay_script() -> str:
 
 def replay_style() -> str:
     """Return the replay viewer's style sheet. Its rules apply only within the viewer's element."""
-    return static_file("shared/theme.css") + static_file("replay/replay.css")
+    return "".join(map(static_file, ("shared/theme.css", "replay/replay.css", "replay/znode_tree.css")))
 
 
 def page_script() -> str:

@@ -17,6 +17,7 @@ def failure_text(report: pytest.TestReport) -> str:
     if crash and not first.startswith("Failed: "):  # the call of pytest.fail would only repeat the message
         code = linecache.getline(crash.path, crash.lineno).strip().removesuffix(", (")
         lines.append(f"{Path(crash.path).name}:{crash.lineno}: {code}")
-    # An assertion with a message of its own does not need the comparison that pytest appends.
-    lines += takewhile(lambda line: not line.startswith("assert "), further[:_MOST_FURTHER_LINES])
+    # pytest appends a diff after an empty line, and the comparison after an assertion's own message.
+    details = further[:_MOST_FURTHER_LINES]
+    lines += takewhile(lambda line: line.strip() and not line.startswith("assert "), details)
     return "\n".join(lines)

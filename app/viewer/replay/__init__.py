@@ -8,7 +8,9 @@
     base_view           tells an act step by step, as far as that is the same for every protocol
     quorum_view, primary_backup_view, eventual_view, _causal_view
                         choose the lanes and the sentences for one protocol
-    general_view        does the same for any other module
+    general_view        does the same for a test, and for any other module
+    _znode_tree         collects the tree of znodes that the general view shows
+    _znode_choice       chooses the znodes that get a lane in that view
     _captioned_view     shows the sentences and cards that a demo supplies itself
     fault_sentences     has the sentences about faults
     value_formatting    formats values and names for people, and chooses their colours

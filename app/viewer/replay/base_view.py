@@ -54,6 +54,7 @@ class Material:
         exchanges: The exchange of each request's number, for the whole trace.
         state: The state of the run before the first event. The view advances it.
         witness: The numbers of the operations that prove a violation.
+        failure: The message with which a test has failed, or "".
     """
 
     header: Event
@@ -61,6 +62,7 @@ class Material:
     exchanges: Mapping[int, Exchange]
     state: RunState
     witness: frozenset[int] = frozenset()
+    failure: str = ""
 
     def of_kind(self, kind: str) -> Sequence[Event]:
         """Return the events of one kind, in their order."""

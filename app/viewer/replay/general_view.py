@@ -1,18 +1,19 @@
-"""This module is the view for any other module: a lane for each participant and for each znode."""
+"""This module is the view for a test and for any other module: a tree of the znodes, and their lanes."""
 
 import posixpath
-from collections import Counter
 
-from app.trace.format import Event
+from app.trace import FAULTS
+from app.trace.format import _RUN_ENDED, Event
+from app.viewer.replay._znode_choice import named_in, with_own_lane
+from app.viewer.replay._znode_tree import ZnodeTree
 from app.viewer.replay.base_view import Call, Caption, Material, View
-from app.viewer.replay.request_exchanges import Exchange, error_text
+from app.viewer.replay.request_exchanges import WRITES, Exchange, error_text
 from app.viewer.replay.run_state import json_object, key_name
-from app.viewer.replay.storyboard import Clause, Lane, State, Step
+from app.viewer.replay.storyboard import QUIETLY, Clause, Lane, Message, State, Step
 from app.viewer.replay.value_formatting import NO_COLOUR, short_ids, shown, visible
 
-# With more znodes than this, the least used ones share one lane.
-_MOST_ZNODES = 12
-_LONGEST_PATH = 28
+_CRASHED = FAULTS["crash"].label
+_MOST_TOLD_CHANGES = 2
 _MOST_FIELDS = 3
 # For each kind of read: the verb for one sender and for several, and the rest of the sentence.
 _READS = {
@@ -26,20 +27,41 @@ _READS = {
 }
 
 
-def _lines(data: str) -> str:
-    """Return a znode's data for its card, with a line for each field if it is a small JSON object."""
+def _inline(data: str) -> str:
+    """Return a znode's data as a short text. A small JSON object becomes a list of its fields."""
     fields = json_object(data)
     if not fields or len(fields) > _MOST_FIELDS:
         return shown(data)
-    return "\n".join(f"{visible(name, 20)}={shown(value)}" for name, value in fields.items())
+    return ", ".join(f"{visible(name, 20)}={shown(value)}" for name, value in fields.items())
 
 
-def _ending(path: str) -> str:
-    return path if len(path) <= _LONGEST_PATH else f"…{path[1 - _LONGEST_PATH :]}"
+def _quoted(data: str) -> str:
+    """Return a znode's data for a sentence, in which "holds 3 a red" would be hard to read."""
+    text = _inline(data) if data else ""
+    return text if text.startswith('"') else f'"{text}"'
 
 
-def _inline(data: str) -> str:
-    return _lines(data).replace("\n", ", ")
+def _path_text(path: str) -> str:
+    return visible(short_ids(path))
+
+
+def _content_text(znode: Event) -> str:
+    data = _quoted(znode["data"]) if znode.get("data") else "no data"
+    return f"{data} (znode version {znode.get('version', 0)})"
+
+
+def _is_empty_root(event: Event) -> bool:
+    """Return whether an event creates the run's root, which has always existed for the participants."""
+    return (event["path"], event["change"]) == ("/", "created") and not event.get("data")
+
+
+def _change_text(event: Event) -> str:
+    path = _path_text(event["path"])
+    if event["change"] == "deleted":
+        return f"{path} is deleted"
+    if event["change"] == "created" and not event.get("data"):
+        return f"{path} now exists"
+    return f"{path} now holds {_content_text(event)}"
 
 
 class GeneralView(View):
@@ -51,43 +73,43 @@ class GeneralView(View):
         super().__init__(material)
         self._znodes: dict[str, Lane] = {}
         self._others = Lane("other znodes", "znode", 1, 2)
-        self._root = ""  # the beginning that all paths share, which is left out
-        self._endings: Counter[str] = Counter()  # how many paths have each shortened form
-        self._requesting: set[int | None] = set()  # the operations that send requests
+        self._requesting = {event["operation"] for event in material.of_kind("request")}
+        self._uses = [event["path"] for event in material.of_kind("znode") if not event.get("harness")]
+        self._uses += [path for exchange in material.sent_exchanges for path in self._paths_of(exchange)]
+        self._named = named_in(
+            material.failure.partition("\n")[0], set(self._uses), material.of_kind("znode")
+        )
+        self._tree = self.board.tree = ZnodeTree(is_observed=not self.is_simulated, named=self._named)
+        self._transaction = (-1, -1)  # the position and the zxid of the latest change
+        self._abandoned: set[Exchange] = set()  # their senders crashed before the reply
 
     def prepare(self) -> str:
-        """Add a lane for each participant that acts, and for each znode that is used."""
-        uses: Counter[str] = Counter()
-        for exchange in self.material.sent_exchanges:
-            weight = len(self.material.events) if exchange.operation in self.material.witness else 1
-            for path in [self._path_of(exchange), *(change["path"] for change in exchange.changes)]:
-                uses[path] += weight
-        parents = [posixpath.dirname(path) for path in uses if path.startswith("/")]
-        self._root = f"{posixpath.commonpath(parents).rstrip('/')}/" if parents else "/"
-        self._endings.update(_ending(self._whole_text(path)) for path in uses)
-        self._requesting = {event["operation"] for event in self.material.of_kind("request")}
-        for rank, (path, _) in enumerate(uses.most_common()):
-            if rank < _MOST_ZNODES - (len(uses) > _MOST_ZNODES):
-                self._znodes[path] = self.add_lane(Lane(self._path_text(path), "znode", 1, 1))
-                self.show(self._znodes[path], self._znode_state(path))
-            else:
-                self._znodes[path] = self._others
-        if len(uses) > _MOST_ZNODES:
-            self.add_lane(self._others)
+        """Add a lane for each participant that acts, and for the znodes that matter most."""
+        self._add_znodes()
         known = self.material.with_role("host", "member", "config", "other")
         acting = (event.get("participant") for event in self.material.events if not event.get("harness"))
         for name in dict.fromkeys(name for name in acting if name in known):
             self.add_lane(Lane(visible(name, 40), "client", 0), name)
-        text = "The participants are above. The znodes that they use are below, with data and version."
-        return text if self._root == "/" else f"{text} All paths begin with {visible(self._root)}."
+        return "This is the state before the first step."
 
-    def _path_text(self, path: str) -> str:
-        """Return a path with a shortened beginning, unless another path would then look the same."""
-        text = self._whole_text(path)
-        return text if self._endings[_ending(text)] > 1 else _ending(text)
-
-    def _whole_text(self, path: str) -> str:
-        return visible(short_ids(path if self._root == "/" else path.removeprefix(self._root)))
+    def _add_znodes(self) -> None:
+        self._znodes = dict.fromkeys(self._uses, self._others)
+        wanted = set(self._znodes)
+        for path in sorted(self.state.znodes, reverse=True):  # a child comes before its parent
+            if path in wanted and not _is_empty_root(self.state.znodes[path]):
+                wanted.add(posixpath.dirname(path))
+                self._show_in_tree(self.state.znodes[path])
+        involved = set(self._named)
+        for exchange in self.material.sent_exchanges:
+            if exchange.operation in self.material.witness:
+                involved.update(self._paths_of(exchange))
+        events = (*self.state.znodes.values(), *self.material.of_kind("znode"))
+        states = [event for event in events if event["path"] in self._znodes]
+        for path in with_own_lane(self._uses, states, involved):
+            self._znodes[path] = self.add_lane(Lane(_path_text(path), "znode", 1, 1))
+            self.show(self._znodes[path], self._znode_state(self.state.znodes.get(path)))
+        if self._others in self._znodes.values():
+            self.add_lane(self._others)
 
     def explanation(self, call: Call) -> str:
         """Point out an operation that has succeeded without asking ZooKeeper, such as a read from a cache."""
@@ -102,11 +124,19 @@ class GeneralView(View):
             exchange.changes[-1]["path"] if action.get("sequence") and exchange.changes else action["path"]
         )
 
-    def _znode_state(self, path: str) -> State:
-        if (znode := self.state.znodes.get(path)) is None:
-            return State("absent" if self.is_simulated else "not seen")
-        data, version = znode.get("data", ""), znode.get("version", 0)
-        return State(_lines(data), f"version {version}", f"v{version}", self.palette.colour(data))
+    def _paths_of(self, exchange: Exchange) -> list[str]:
+        return [self._path_of(exchange), *(change["path"] for change in exchange.changes)]
+
+    def _znode_state(self, znode: Event | None) -> State:
+        if znode is None or znode["change"] == "deleted":
+            return State("absent" if znode or self.is_simulated else "not seen", colour="absent")
+        data = znode.get("data", "")
+        version = f"znode version {znode.get('version', 0)}"
+        brief = f"({version})" if znode.get("version") else ""
+        return State(_inline(data) if data else "exists", version, brief, self.palette.colour(data))
+
+    def _show_in_tree(self, znode: Event) -> None:
+        self._tree.change(self.board.position, znode, self.palette.colour(znode.get("data")))
 
     def lane_of(self, path: str) -> Lane | None:
         """Return a znode's lane."""
@@ -117,20 +147,22 @@ class GeneralView(View):
         return self._znodes.get(self._path_of(exchange))
 
     def request_caption(self, exchange: Exchange, sender: Lane) -> Caption | None:
-        """Tell any request."""
+        """Tell any request of a participant that is alive."""
+        if sender.state.fault == _CRASHED:
+            return None
         action = exchange.main_action
-        op, data, path = action["op"], action.get("data", ""), self._path_text(action["path"])
+        op, data, path = action["op"], action.get("data", ""), _path_text(action["path"])
         if op in _READS:
             singular, plural, rest = _READS[op]
             clause = Clause("", f" {singular} {rest.format(path)}", f" {plural} {rest.format(path)}")
             return Caption(clause, op, names_sender=True)
-        predicate = {"set": f"set {path} to {_inline(data)}", "delete": f"delete {path}"}.get(
+        predicate = {"set": f"set {path} to {_quoted(data)}", "delete": f"delete {path}"}.get(
             op, f"create {path}"
         )
         if op == "create" and data:
-            predicate += f" with {_inline(data)}"
+            predicate += f" with {_quoted(data)}"
         if action.get("version", -1) >= 0:
-            predicate += f", if its version is {action['version']}"
+            predicate += f", if its znode version is {action['version']}"
         if len(exchange.actions) > 1:
             predicate += f", in a transaction of {len(exchange.actions)} parts"
         clause = Clause("", f" asks ZooKeeper to {predicate}", f" ask ZooKeeper to {predicate}")
@@ -138,12 +170,13 @@ class GeneralView(View):
 
     def reply_caption(self, exchange: Exchange, sender: Lane) -> Caption:
         """Tell any reply."""
-        result, path, colour = exchange.result, self._path_text(exchange.main_action["path"]), NO_COLOUR
+        result, path, colour = exchange.result, _path_text(exchange.main_action["path"]), NO_COLOUR
         if exchange.error is not None:
+            path = _path_text((exchange.failed_action or exchange.main_action)["path"])
             answer, label = f"the request for {path} fails, because {error_text(exchange.error)}", "error"
         elif "data" in result:
             label, colour = _inline(result["data"]), self.palette.colour(result["data"])
-            answer = f"{path} holds {label} (version {result.get('version', 0)})"
+            answer = f"{path} holds {_content_text(result)}"
         elif "children" in result:
             count = len(result["children"]) + result.get("omitted", 0)
             label = "1 child" if count == 1 else f"{count} children"
@@ -156,18 +189,73 @@ class GeneralView(View):
         return Caption(Clause("ZooKeeper replies to ", f": {answer}"), label, colour, names_sender=True)
 
     def znode_changed(self, event: Event, lane: Lane) -> Step | None:
-        """Tell any change."""
-        path, state = self._path_text(event["path"]), self._znode_state(event["path"])
-        text = (
-            f"{path} is deleted"
-            if event["change"] == "deleted"
-            else f"{path} now holds {_inline(event.get('data', ''))} ({state.detail})"
-        )
-        step = self.board.tell(
-            "change", event["at_ns"], text if self.is_simulated else f"A reply shows that {text}", lane
-        )
-        self.show(lane, state._replace(detail=path, brief=path) if lane is self._others else state)
+        """Tell any change. Those of one transaction share a step, because no state lies between them."""
+        if _is_empty_root(event):
+            self.show(lane, State() if lane is self._others else self._znode_state(event))
+            return None
+        text = _change_text(event)
+        if self._transaction == (self.board.position, event["zxid"]):
+            step = self.board.steps[-1]
+            if len(step.clauses) >= _MOST_TOLD_CHANGES:
+                text = "The same transaction makes further changes"
+            step.clauses[Clause(text)] = []
+        else:
+            text = text if self.is_simulated else f"A reply shows that {text}"
+            step = self.board.tell("change", event["at_ns"], text, lane)
+        self._transaction = self.board.position, event["zxid"]
+        self.board.last_evidence = self.board.position
+        self._show_in_tree(event)
+        self.show(lane, State() if lane is self._others else self._znode_state(event))
         return step
+
+    def reply_received(self, exchange: Exchange, target: Lane) -> None:
+        """Mark the znode that was read."""
+        action = exchange.main_action
+        if action["op"] in ("get", "exists", "children") and action["path"] != "/":
+            self._tree.read(self.board.position, action["path"], exchange.result)
+        if exchange.result.get("data"):
+            self.board.last_evidence = self.board.position
+        if not self.is_simulated and "children" in exchange.result and "omitted" not in exchange.result:
+            self._remove_unlisted(action["path"], exchange.result)
+
+    def _remove_unlisted(self, parent: str, reply: Event) -> None:
+        """On real servers, often only a list of children reveals that an ephemeral znode is gone."""
+        for name in sorted(self._tree.children(parent).difference(reply["children"])):
+            znode = self.state.znodes.get(posixpath.join(parent, name))
+            if znode and znode["zxid"] < reply["zxid"]:  # otherwise the list is older than the znode
+                moment = {"at_ns": reply["at_ns"], "zxid": reply["zxid"]}
+                deletion = {"kind": "znode", "path": znode["path"], "change": "deleted"} | moment
+                self.state.apply(deletion)
+                self._znode(deletion)
+
+    def fault_happened(self, event: Event) -> None:
+        """End the exchanges of a participant that has crashed, because no reply can reach it."""
+        self.board.last_evidence = self.board.position
+        lane = self.participants.get(event["participant"])
+        if lane is None or lane.state.fault != _CRASHED:
+            return
+        for exchange, flight in self._flights.items():
+            if flight.request.source is lane and flight.open_requests and exchange not in self._abandoned:
+                self._abandoned.add(exchange)
+                self._show_doubt(exchange)
+                if not exchange.changes:
+                    flight.request.ended = self.board.position + QUIETLY
+                    flight.request.fate = "" if exchange.is_answered else "unknown"
+
+    def _ended(self, event: Event) -> None:
+        if self.material.exchanges.get(event["request"]) not in self._abandoned:
+            super()._ended(event)
+
+    def _unanswered(self, event: Event, exchange: Exchange, request: Message) -> None:
+        if event.get("reason") != _RUN_ENDED:  # otherwise nothing was lost
+            super()._unanswered(event, exchange, request)
+        self._show_doubt(exchange)
+
+    def _show_doubt(self, exchange: Exchange) -> None:
+        if not self.is_simulated and not exchange.is_answered:
+            for action in exchange.actions:
+                if action["op"] in WRITES:
+                    self._tree.doubt(self.board.position, action)
 
     def other_event(self, event: Event) -> None:
         """Tell watch notifications, disk writes, observations and expired sessions."""
@@ -179,6 +267,8 @@ class GeneralView(View):
         ):
             return
         lane = self.client(event["participant"])
+        if lane.state.fault == _CRASHED and kind in ("watch", "session") and not event.get("by_server"):
+            return
         if kind == "watch":
             changed_at, source = self.last_change(event["path"]), self._znodes.get(event["path"])
             if changed_at is not None and source is not None:

@@ -27,6 +27,8 @@ _VIEWS = {
     PRIMARY_BACKUP.name: (primary_backup_view.fits, primary_backup_view.PrimaryBackupView),
     EVENTUAL.name: (eventual_view.fits, eventual_view.EventualView),
 }
+# The workload of the traces that the fixture `zookeeper` records.
+_TEST = "pytest"
 _MOST_SOURCE_LINES = 4
 _HARNESS_FILES = ("demo_", "app/demo/", "app/harness/", "proof/")
 _CHECKER_TIME = re.compile(r" at \d+\.\d{3} s(?:,(?= before))?")
@@ -45,12 +47,14 @@ class Scene:
         view: The name of the view that told it.
         board: Its lanes, steps and messages.
         code: The ``code`` events of its trace, by their numbers.
+        failure: The message with which a test has failed, or "".
     """
 
     act: Act
     view: str
     board: Storyboard
     code: dict[int, Event]
+    failure: str = ""
 
 
 @without_garbage_collection()
@@ -109,22 +113,33 @@ def tell_scenes(trace: Trace, wanted: Collection[str | int] | None = None) -> It
     acts = split_acts(trace)
     for act in acts:
         witness = frozenset(act.verdict["witness"] if act.verdict else ())
+        failure = _failure(trace, act)
         start = end = 0
         if wanted is None or act.key in wanted or act.number in wanted:
-            if len(acts) > 1 or _has_story(act):
+            if not failure and (len(acts) > 1 or _has_story(act)):
                 start = _start(act, witness, is_preparation=act is acts[0] and len(acts) > 1)
             end = max(_end(act), start)
         state.apply_all(act.events[:start])
-        material = Material(trace.header, act.events[start:end], exchanges, state, witness)
+        material = Material(trace.header, act.events[start:end], exchanges, state, witness, failure)
         if (view := _view_for(material)) is None:
             end = start
-        elif len((board := view.tell()).steps) > 1:
-            if act.verdict is None and _captioned_view.fits(material):
+        elif len((board := view.tell()).steps) > 1 or failure:
+            if failure and act.verdict:
+                board.tell("violated", act.verdict["at_ns"], "The test has failed").anchor = "end"
+            elif act.verdict is None and _captioned_view.fits(material):
                 board.steps[-1].anchor = "end"  # the demo's last caption closes the act
             else:
                 _add_ending(board, act, view.summary(), material.events[-1]["at_ns"])
-            yield Scene(act, view.name, board, state.code)
+            yield Scene(act, view.name, board, state.code, failure)
         state.apply_all(act.events[end:])
+
+
+def _failure(trace: Trace, act: Act) -> str:
+    """Return the message of a failed test, or "" if the trace is not that of a test."""
+    if trace.header["workload"] != _TEST or act.verdict is None or act.verdict["outcome"] == "held":
+        return ""
+    message: str = act.verdict["sentence"]
+    return _CHECKER_TIME.sub("", message) if act.verdict["witness"] else message
 
 
 def _end(act: Act) -> int:
@@ -144,7 +159,7 @@ def _end(act: Act) -> int:
 
 
 def _has_story(act: Act) -> bool:
-    """Return whether operations or captions tell the preparation from the rest. A plain test has neither."""
+    """Return whether operations or captions tell the preparation from the rest."""
     return any(event["kind"] in ("invoke", "observe", "caption") for event in act.events)
 
 
@@ -171,6 +186,8 @@ def _view_for(material: Material) -> View | None:
     """Return the view that fits. An act that only starts the participants of a protocol may have none."""
     if not material.events:
         return None
+    if material.failure:
+        return GeneralView(material)
     if _captioned_view.fits(material):
         return _captioned_view.CaptionedView(material)
     if _causal_view.fits(material):
@@ -250,6 +267,7 @@ def _scene_data(scene: Scene, name: str, sources: dict[tuple[str, int, str, str]
         return [sources.setdefault(key, len(sources)) for key in keys]
 
     act, verdict = scene.act, scene.act.verdict
+    failure = [visible(line, 2000) for line in scene.failure.splitlines()]
     return {
         "id": name,
         "act": act.number,
@@ -261,6 +279,7 @@ def _scene_data(scene: Scene, name: str, sources: dict[tuple[str, int, str, str]
         "partner": None,
         "alignment": None,
         "verdict": verdict and {"outcome": verdict["outcome"], "sentence": _verdict_sentence(act)},
+        **({"failure": failure} if failure else {}),
     } | pack(scene.board, frozenset(verdict["witness"] if verdict else ()), sources_of)
 
 

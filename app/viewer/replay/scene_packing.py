@@ -113,17 +113,22 @@ class _Packer:
             "faults": faults[:: len(faults) // _MOST_FAULT_MARKS + 1],
             "partLength": PART_LENGTH,
             "parts": list(map(_expanded if self._part_count == 1 else compress, parts)),
-        }
+        } | self._tree()
+
+    def _tree(self) -> Data:
+        if self._board.tree is None:
+            return {}
+        tree = self._board.tree.data()
+        return {"tree": tree if self._part_count == 1 else compress(tree)}
 
     def _focus(self) -> float:
         """Return the step that shows a violation best: the end of its last operation, or else the verdict.
 
-        Without any operation that proves it, as after a failed assertion, this is the last change of a znode.
+        Without any operation that proves it, as after a failed assertion, this is the last evidence.
         """
         last = max(self._proof, key=self._end, default=None)
         if last is None:
-            changes = (number for number, step in enumerate(self._board.steps) if step.kind == "change")
-            return max(changes, default=self._length - 1)
+            return self._board.last_evidence or self._length - 1
         if not last.label and self._length - last.began <= _NEAR_THE_END:
             return self._length - 1
         return min(self._end(last), self._length - 1)

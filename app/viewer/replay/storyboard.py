@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Literal, NamedTuple
 
+from app.viewer.replay._znode_tree import ZnodeTree
 from app.viewer.replay.value_formatting import NO_COLOUR, as_sentence, listing
 
 # An event without a sentence happens this far after the current step, which is just before the next step.
@@ -179,6 +180,8 @@ class Storyboard:
         messages: The messages in the order in which they were added.
         bars: The client operations by their numbers.
         involved: The operations that are not dimmed with a violation, although they are not its witness.
+        tree: The tree of znodes, if the view shows one in place of the cluster picture.
+        last_evidence: The last step that may explain a failed assertion, if the view knows one.
     """
 
     def __init__(self, at_ns: int) -> None:
@@ -188,6 +191,8 @@ class Storyboard:
         self.messages: list[Message] = []
         self.bars: dict[int, Bar] = {}
         self.involved: set[int] = set()
+        self.tree: ZnodeTree | None = None
+        self.last_evidence: int | None = None
         self._group: object = None
 
     def add_step(

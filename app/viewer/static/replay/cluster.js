@@ -234,15 +234,6 @@ function keepingEnd(text) {
 }
 
 /**
- * Return the parent and the last name of a path. If they are too long, both keep their ends, because paths differ there.
- * @param {string} path
- */
-function pathParts(path) {
-  const cut = Math.max(path.lastIndexOf("/"), 0);
-  return [path.slice(0, cut), path.slice(cut)].map((part) => html("span", "path", html("span", "", part)));
-}
-
-/**
  * @param {HTMLElement} card
  * @param {Lane} lane
  * @param {State} state
@@ -253,7 +244,7 @@ function fillCard(card, lane, state) {
   card.title = [lane.name, state.host, state.value, state.detail].filter(Boolean).join("\n");
   const replies = (state.replies ?? []).map(([text, colour]) => html("span", `chip colour-${colour}`, ...numbered(text)));
   card.replaceChildren(
-    html("span", "name", ...(lane.kind === "znode" ? pathParts(lane.name) : keepingEnd(lane.name))),
+    html("span", "name", ...keepingEnd(lane.name)),
     ...(state.host ? [html("span", "host", ...keepingEnd(state.host))] : []),
     html("span", "value", ...(state.value ?? "").split("\n").map(valueLine)),
     html("span", "detail", ...(replies.length ? replies : keepingEnd(state.detail ?? ""))),

@@ -11,6 +11,8 @@ import { REST, isUnreachable } from "./track.js";
 import * as d3 from "./vendor/d3.js";
 
 const ARROW_HEAD = 7;
+// The lanes of a failed test spread over this many font sizes, which fit beside its tree.
+const FAILURE_HEIGHT = 30;
 
 /**
  * @typedef {object} Frame The size of a diagram and the steps that it shows.
@@ -37,7 +39,8 @@ export class Diagram {
     this.barHeight = frame.ruler.size * 1.55;
     /** @type {number[]} The vertical centre of each lane. */
     this.centres = [];
-    const spacing = track.scene.lanes.length > 7 ? 2.1 : 2.5;
+    const usual = track.scene.lanes.length > 7 ? 2.1 : 2.5;
+    const spacing = track.scene.failure ? clamp(FAILURE_HEIGHT / track.scene.lanes.length, usual, 4) : usual;
     let y = frame.ruler.size * 0.3;
     track.scene.lanes.forEach((lane, index, lanes) => {
       const isBelowClients = index > 0 && lanes[index - 1].kind === "client" && lane.kind !== "client";
@@ -227,7 +230,8 @@ export class Diagram {
  */
 export function gutterWidth(tracks, ruler, width) {
   const names = tracks.flatMap((track) => track.scene.lanes.map((lane) => ruler.width(lane.name, false)));
-  return Math.ceil(Math.min(Math.max(...names, 0) + 9, width * 0.27));
+  const share = tracks[0]?.scene.tree ? 0.36 : 0.27; // paths are longer than the names of participants
+  return Math.ceil(Math.min(Math.max(...names, 0) + 9, width * share));
 }
 
 /**

@@ -6,6 +6,8 @@
 import { html, outcomeText, prefixed } from "../shared/dom.js";
 import { Cluster } from "./cluster.js";
 import { Diagram } from "./diagram.js";
+import { LEGEND } from "./svg_file.js";
+import { ZnodeTree } from "./znode_tree.js";
 
 export class Panel {
   /**
@@ -17,18 +19,22 @@ export class Panel {
     const { scene } = track;
     this.track = track;
     this.name = scene.label;
-    this.cluster = new Cluster(scene, (exchange, position) => onChoose(this, exchange, position));
+    this.cluster = scene.tree
+      ? new ZnodeTree(track, scene.tree, showsVerdict)
+      : new Cluster(scene, (exchange, position) => onChoose(this, exchange, position));
     this.sentence = html("p", "sentence");
     this.clock = html("span", "clock");
-    const heading = html("p", "heading", html("strong", "", this.name));
-    if (scene.verdict && showsVerdict) {
+    const heading = html("p", "heading", html("strong", "", scene.failure ? "ZooKeeper at this step" : this.name));
+    if (scene.verdict && showsVerdict && !scene.failure) {
       const { outcome } = scene.verdict;
       heading.append(html("span", `outcome ${outcome.replace(" ", "-")}`, outcomeText(outcome)));
     }
     heading.append(this.clock);
     this.stage = html("div", "stage", heading, this.cluster.element, this.sentence);
+    if (scene.tree) heading.after(this.sentence); // it stays in its place while the tree grows
     this.plot = html("div", "plot");
     this.chart = html("div", "chart", html("p", "heading", html("strong", "", this.name)), this.plot);
+    if (scene.failure) this.chart.prepend(html("p", "hint", LEGEND));
     if (showsVerdict && scene.verdict?.outcome === "violated") this.chart.append(this.proof(scene.verdict.sentence));
     /** @type {Diagram | null} */
     this.diagram = null;
@@ -43,9 +49,9 @@ export class Panel {
       html("li", "", html("b", "", String(index + 1)), operation.text),
     );
     const checker = html("p", "", `The checker reports: ${sentence}`);
-    const { focus, length } = this.track.scene;
-    // The last step has the checker's sentence too.
-    return html("div", "proof", html("ol", "", ...operations), ...(focus === length - 1 ? [] : [checker]));
+    const { focus, length, failure } = this.track.scene;
+    // The last step and the failure's box have the checker's sentence too.
+    return html("div", "proof", html("ol", "", ...operations), ...(failure || focus === length - 1 ? [] : [checker]));
   }
 
   /**
@@ -55,7 +61,7 @@ export class Panel {
   drawMoment(shared) {
     const position = this.track.toScene(shared);
     const part = this.track.partAt(position);
-    if (!part) return false;
+    if (!part || (this.cluster instanceof ZnodeTree && !this.cluster.tree)) return false;
     this.cluster.draw(part, position);
     const step = part.steps[Math.floor(position) - part.first];
     if (step !== this.step) {

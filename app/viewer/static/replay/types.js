@@ -31,6 +31,35 @@
  * @property {number[]} faults The steps at which faults begin.
  * @property {number} partLength The number of steps in each part.
  * @property {(Part | string)[]} parts A string is a StoredPart as compressed JSON in base64.
+ * @property {string[]} [failure] The lines of a failed test's message.
+ * @property {Tree | string} [tree] Only the general view has it. A string is compressed JSON in base64.
+ */
+
+/**
+ * @typedef {object} Tree
+ * @property {boolean} observed Whether the states are known only from replies, as on real servers.
+ * @property {Znode[]} znodes Each znode comes before its children.
+ */
+
+/**
+ * @typedef {object} Znode
+ * @property {string} name The last part of its path, with the slash.
+ * @property {number} depth
+ * @property {number | null} parent The index of its parent.
+ * @property {boolean} named Whether the failure's message refers to it.
+ * @property {ZnodeState[]} states
+ * @property {Record<number, string>} reads For each step with a reply about it: that reply if it differs from the state, or "".
+ */
+
+/**
+ * @typedef {object} ZnodeState What a znode holds from one step on.
+ * @property {number} from
+ * @property {"created" | "changed" | "deleted"} [change] Absent if only the doubt is new.
+ * @property {string} [value] Absent if the znode does not exist.
+ * @property {number} [version]
+ * @property {string} [colour]
+ * @property {string} [owner] The participant whose session keeps an ephemeral znode alive.
+ * @property {string} [doubt] The possible effect of a write without a reply.
  */
 
 /**

@@ -8,6 +8,7 @@ import { TimeWindow, ZOOM_FACTOR } from "../shared/time_window.js";
 import { Controls } from "./controls.js";
 import { describeExchange } from "./details.js";
 import { gutterWidth } from "./diagram.js";
+import { failureBox } from "./failure.js";
 import { Panel } from "./panel.js";
 import { Player, prefersReducedMotion } from "./player.js";
 import { LEGEND, saveSvg, svgFile } from "./svg_file.js";
@@ -90,10 +91,12 @@ class Viewer {
         button("Save as SVG", () => saveSvg(`${replay.title} act ${this.scene.act}`, this.svg())),
       );
     }
-    const help = [...replay.notes, ...(this.showsDiagram ? [`${LEGEND} Select a message to see its requests and code.`] : [])];
+    const legend = this.scene.failure ? "" : `${LEGEND} `; // a test has it above the diagram
+    const help = [...replay.notes, ...(this.showsDiagram ? [`${legend}Select a message to see its requests and code.`] : [])];
     const keys = html("p", "keys", `${KEYS_HELP} Space plays, and D shows the details.`);
     const footer = html("div", "footer", tools, ...help.map((text) => html("p", "", text)), keys);
     const toolbar = html("div", "toolbar", this.menu, this.compareButton, this.dimButton);
+    if (this.scene.failure) tools.append(this.dimButton); // nothing comes before the failure
     const dock = html("div", "dock", this.details, this.controls.element);
     root.replaceChildren(...(options.compact ? [this.body, dock] : [toolbar, this.body, dock, footer]), this.announcement);
     root.addEventListener("keydown", (event) => this.pressed(event), { signal: this.listeners.signal });
@@ -126,6 +129,7 @@ class Viewer {
     });
     this.body.className = prefixed(`panels ${shown.length > 1 ? "two" : "single"} ${this.showsDiagram ? "charted" : ""}`);
     this.body.replaceChildren(...this.panels.map((panel) => panel.stage));
+    if (scene.failure && this.showsVerdict) this.body.prepend(failureBox(scene.failure));
     if (this.showsDiagram) this.body.append(...this.panels.map((panel) => panel.chart));
     this.menu.value = scene.id;
     this.compareButton.hidden = !partner;
@@ -188,18 +192,20 @@ class Viewer {
     if (this.failureStep() === null) return;
     this.dim = this.witnessRange() !== null;
     this.player.playing = false;
-    this.chooseWindow();
+    this.chooseWindow(this.stepOf("witness"));
     this.player.seek(this.stepOf("witness"));
   }
 
-  chooseWindow() {
+  chooseWindow(position = this.player.position) {
     const pixels = this.plotWidth - this.frame().gutter;
     const witness = this.dim ? this.witnessRange() : null;
     const isMostlyWitness = !witness || witness[1] - witness[0] > this.player.length / 2;
+    const isTooLong = this.scene.failure && witness && witness[1] - witness[0] > MOST_STEPS;
     if (isMostlyWitness && pixels / this.player.length >= LEAST_STEP_PIXELS) this.window.set(0, this.player.length);
-    else if (witness) this.window.set(Math.min(witness[0] - 2, witness[1] - pixels / 40), Math.min(witness[1] + 3, this.player.length));
+    else if (witness && !isTooLong) this.window.set(Math.min(witness[0] - 2, witness[1] - pixels / 40), Math.min(witness[1] + 3, this.player.length));
+    else if (this.scene.failure) this.window.set(this.scene.focus - pixels / LEAST_STEP_PIXELS, this.scene.focus + FEWEST_STEPS);
     else this.window.set(0, Math.max(pixels / USUAL_STEP_PIXELS, 18));
-    if (!witness) this.window.follow(this.player.position);
+    if (!witness) this.window.follow(position);
     this.isWindowChosen = true;
   }
 

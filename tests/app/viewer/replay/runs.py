@@ -1,7 +1,9 @@
-"""This module records simulated demos for the replay's tests. Each run is recorded once per process."""
+"""This module records demos and failed tests for the replay's tests. Each is recorded once per process."""
 
 import json
 import os
+import re
+import shutil
 import subprocess
 import sys
 from functools import cache
@@ -11,6 +13,7 @@ from tempfile import TemporaryDirectory
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.trace.reader import load_trace
 from app.viewer.replay.scene_packing import unpack
+from tests.lab.testing.student_folder import new_folder, run_pytest
 
 TOP = Path(__file__).resolve().parents[4]
 PROGRAMS = {
@@ -39,6 +42,27 @@ def recorded(view, seed=7, operations=12):
         return load_trace(trace), [
             json.loads(line) for line in states.read_text(encoding="utf-8").splitlines()
         ]
+
+
+@cache
+def random_test(hosts=""):
+    """Run random_requests.py. Return each test's page, its scene, and the server's content by step."""
+    runs = []
+    with TemporaryDirectory() as top:
+        folder = new_folder(Path(top))
+        shutil.copy(Path(__file__).with_name("random_requests.py"), folder / "test_random.py")
+        options = () if hosts else ("--zookeeper", "simulated")
+        for seed, report in enumerate(
+            run_pytest(folder, "test_random.py", *options, ZK_HOSTS=hosts).values()
+        ):
+            html = (folder / re.search("Replay: (.*)", report)[1]).read_text(encoding="utf-8")
+            (scene,) = json.loads(html.partition('id="history">')[2].partition("</script>")[0])["replay"][
+                "scenes"
+            ]
+            steps = [step for step, text in enumerate(texts_of(scene)) if "whether /mark exists" in text]
+            contents = json.loads((folder / f"{seed}.json").read_text(encoding="utf-8"))
+            runs.append((html, scene, dict(zip(steps, contents, strict=True))))
+    return runs
 
 
 def parts_of(scene):

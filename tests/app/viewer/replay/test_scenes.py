@@ -218,7 +218,7 @@ def test_unknown_module_gets_a_lane_for_each_client_and_znode():
     builder.act("znode", path="/greeting", change="changed", zxid=51, data="hello", version=4, request=50)
     scene = only_scene(builder)
     assert (scene["view"], [lane["name"] for lane in scene["lanes"]]) == ("general", ["ada", "/greeting"])
-    assert at_the_end(scene)["/greeting"]["detail"] == "version 4"
+    assert at_the_end(scene)["/greeting"]["detail"] == "znode version 4"
 
 
 def test_znodes_whose_long_paths_end_alike_have_different_names():
@@ -227,7 +227,7 @@ def test_znodes_whose_long_paths_end_alike_have_different_names():
 
 
 def test_znode_version_is_not_written_like_a_counter():
-    assert at_the_end(only_scene(failed_test(["/a"])))["/a"]["brief"] == "v2"
+    assert at_the_end(only_scene(failed_test(["/a"])))["/a"]["brief"] == "(znode version 2)"
 
 
 def test_unknown_module_that_uses_replicas_gets_the_quorum_view():

@@ -10,8 +10,8 @@ from app.checker.history import History
 from app.checker.verdict import Verdict
 from app.viewer import Chapter, page, replay_data, replay_script, replay_style
 from tests.app.checker.making import write
-from tests.app.viewer.replay.runs import recorded
-from tests.app.viewer.replay.traces import PODS, TraceBuilder, crash_of_a_pod, failed_test
+from tests.app.viewer.replay.runs import random_test, recorded
+from tests.app.viewer.replay.traces import PODS, FailedTestBuilder, TraceBuilder, crash_of_a_pod, failed_test
 from tests.chromium import serious_faults
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
@@ -74,9 +74,13 @@ def go_to(tab, step):
 
 
 def cards(tab, panel=0):
-    """Return the value on each card of a panel, by the card's name."""
+    """Return the value on each card of a panel, or of each client and znode of its tree, by name."""
     stage = tab.locator(".replay-stage").nth(panel)
-    names, values = (stage.locator(part).all_text_contents() for part in (".replay-name", ".replay-value"))
+    parts = ".replay-name", ".replay-value"
+    if stage.locator(".replay-tree").count():
+        named = ".replay-name:has(+ .replay-chip), tr:has(.replay-data) .replay-znode-name"
+        parts = named, ".replay-chip, .replay-data"
+    names, values = (stage.locator(part).all_text_contents() for part in parts)
     return dict(zip(names, values, strict=True))
 
 
@@ -108,6 +112,66 @@ def test_failure_without_a_witness_opens_at_the_last_write_and_g_returns_there(o
     go_to(tab, 0)
     tab.keyboard.press("g")
     tab.wait_for_selector(f'.replay[data-step="{opening}"]')
+
+
+def drawn_tree(tab):
+    """Return the data, the znode version and whether it is ephemeral, for each znode in the tree."""
+    return tab.evaluate("""() => {
+        const names = [];
+        const tree = {};
+        for (const row of document.querySelectorAll(".replay-tree tbody tr:not([hidden])")) {
+            const [name, data, version] = row.cells;
+            names.splice(name.style.getPropertyValue("--depth"), Infinity, name.textContent);
+            const value = data.querySelector(".replay-data")?.textContent ?? "";
+            const isEphemeral = data.textContent.includes("ephemeral");
+            if (version.textContent) tree[names.join("")] = [value, Number(version.textContent), isEphemeral];
+        }
+        return tree;
+    }""")
+
+
+def test_the_drawn_tree_is_the_servers_content_in_both_directions(open_html):
+    html, _, contents = random_test()[0]
+    tab = open_html(html)
+    steps = list(contents)
+    for step in steps[::4] + steps[::-5]:
+        go_to(tab, step)
+        assert drawn_tree(tab) == contents[step]
+
+
+@pytest.mark.parametrize("viewport", [LAPTOP, PHONE], ids=["laptop", "phone"])
+@pytest.mark.parametrize(("message", "value"), [("Wrong.", "v999"), ("/q/item-500 is wrong.", "v500")])
+def test_the_first_screen_has_the_failure_and_its_znode_among_1000(open_html, viewport, message, value):
+    builder = FailedTestBuilder()
+    for number in range(1000):
+        builder.put(f"/q/item-{number}", f"v{number}")
+    tab = open_html(page("test", [], builder.failing(message)), viewport=viewport)
+    tab.wait_for_selector(".replay[data-step]")
+    is_in_sight = """element => {
+        const { x, y, width, height } = element.getBoundingClientRect();
+        return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+    }"""
+    assert tab.locator(".replay-failure", has_text=message).evaluate(is_in_sight)
+    assert tab.locator(".replay-data", has_text=value).evaluate(is_in_sight)
+    assert tab.evaluate("document.documentElement.scrollWidth") <= viewport["width"]
+
+
+def test_the_tree_marks_the_znode_that_has_just_changed_with_its_old_value(open_html):
+    builder = FailedTestBuilder()
+    for path, data in [("/a", "old"), ("/b", "other"), ("/a", "new")]:
+        builder.put(path, data)
+    tab = open_html(page("test", [], builder.failing()))
+    marked = tab.locator(".replay-current span").all_text_contents()
+    assert marked == ["/a", "new", "just changed", "before the last change: old"]
+
+
+def test_a_failure_and_its_tree_are_accessible_text(open_html, axe):
+    hostile = "<img src=x onerror=alert(1)>"
+    builder = FailedTestBuilder(client=hostile)
+    builder.put(f"/{hostile}", hostile)
+    tab = open_html(page("test", [], builder.failing(f"'{hostile}'\n{hostile}")))
+    assert tab.locator("img").count() == 0
+    assert [serious_faults(tab, axe, scheme) for scheme in ("light", "dark")] == [[], []]
 
 
 @pytest.mark.parametrize("view", VIEWS)

@@ -87,6 +87,36 @@ class TraceBuilder:
         return read_trace(self.text().split("\n"))
 
 
+class FailedTestBuilder(TraceBuilder):
+    """The trace of a test with one client, which begins without any znodes."""
+
+    def __init__(self, **options):
+        super().__init__(workload="pytest", **options)
+        self.events.clear()
+        self.add("participant", name=self.client, role="other")
+        self._versions = {}
+
+    def ask(self, op, path, **fields):
+        request = next(self._numbers)
+        self.act("request", request=request, message=request, op=op, code=None, path=path, **fields)
+        return request
+
+    def put(self, path, data="", *, is_answered=True):
+        """Create or set a znode. Return the request's number, which is also the zxid."""
+        version = self._versions[path] = self._versions.get(path, -1) + 1
+        op, change = ("set", "changed") if version else ("create", "created")
+        request = self.ask(op, path, data=data)
+        self.act("znode", path=path, change=change, zxid=request, data=data, version=version, request=request)
+        if is_answered:
+            self.reply(request)
+        return request
+
+    def failing(self, message="assert 1 == 2"):
+        """Return the trace, which ends with this failure."""
+        self.add("verdict", outcome="violated", sentence=message, witness=[], scope="run")
+        return self.trace()
+
+
 def failed_test(paths):
     """Return the builder of a test that sets these znodes, reads one, and fails without a witness."""
     builder = TraceBuilder(workload="cache")
