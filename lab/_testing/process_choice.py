@@ -43,7 +43,7 @@ def is_real(config: pytest.Config, marked: str | None, kind: servers.Kind) -> bo
         kind: The test's servers.
     """
     if marked == "real" and (problem := _problem(kind)):
-        pytest.skip(problem)
+        raise pytest.skip.Exception(problem, _use_item_location=True)
     return marked == "real" if marked else _is_asked_for(config) and kind != "simulated"
 
 

@@ -32,7 +32,7 @@ from lab._testing.process_threads import belonging_to
 from lab._testing.processes import Process
 from lab._testing.real_channel import Channel
 from lab._testing.remote_clients import RemoteClient, Twin
-from lab._testing.run_request import OUR_HASH_SEED
+from lab._testing.run_request import BLOCKED_LINKS_ADVICE, OUR_HASH_SEED
 from lab._testing.run_supervision import GROUPS, signal_groups
 
 _REFUSALS = {
@@ -44,6 +44,7 @@ _LOOK_S = 0.02  # a green thread has no portable way to wait for a process
 _SIGNAL_S = 2  # the longest wait for the effect of a signal
 _SIGNAL_LOOK_S = 0.001
 _DUMP_S = 0.3
+_STALL_S = 1
 
 
 @dataclass(frozen=True)
@@ -87,6 +88,8 @@ class RealProcess(Process):
         self._add_client = add_client
         self._remote_clients: list[RemoteClient] = []
         self._errors: dict[bytes, Exception] = {}
+        self._awake_s = time.monotonic()
+        self._longest_stall_s = 0.0
         self._may_run = threading.Event()
         self._may_run.set()
         files = Path(tempfile.mkdtemp(dir=settings.folder))
@@ -132,6 +135,15 @@ class RealProcess(Process):
         while not self._threads.has_ended:
             eventlet.sleep(_LOOK_S)
             self._look()
+            self._measure_stall()
+
+    def _measure_stall(self) -> float:
+        """Return the longest time so far in which the test's green threads, and so the links, did not run."""
+        now_s = time.monotonic()
+        if not self._threads.has_ended:
+            self._longest_stall_s = max(self._longest_stall_s, now_s - self._awake_s)
+        self._awake_s = now_s
+        return self._longest_stall_s
 
     def _look(self) -> bool:
         """Notice the script's end. Return whether it has ended, or has stopped since the last look."""
@@ -213,6 +225,14 @@ class RealProcess(Process):
         return _REFUSALS[reason]
 
 
+def stall_sections(processes: Sequence[Process]) -> list[tuple[str, str]]:
+    """Return a section for a failure's report, if the test has held up the links of real ``processes``."""
+    stall_s = max((each._measure_stall() for each in processes if isinstance(each, RealProcess)), default=0)
+    return (
+        [(f"the links stood still for {stall_s:.1f} s", BLOCKED_LINKS_ADVICE)] if stall_s >= _STALL_S else []
+    )
+
+
 def real_waiting_lines(processes: Sequence[Process]) -> list[str]:
     """Return the lines at which the threads of the real ones among these ``processes`` are."""
     alive = [each for each in processes if isinstance(each, RealProcess) and not each._threads.has_ended]
@@ -234,6 +254,8 @@ def _environment(ours: Mapping[str, str], channel: Path, settings: RealSettings)
         "PYTHONUNBUFFERED": "1",
         "TMPDIR": tempfile.gettempdir(),
     }
+    # This drops eventlet's notice of deprecation, whose "already" would end a test's wait for "ready".
+    variables["EVENTLET_TESTS"] = "1"
     path = ours["PYTHONPATH"].split(os.pathsep) if ours.get("PYTHONPATH") else []
     if str(TOP) in path:
         path.remove(str(TOP))

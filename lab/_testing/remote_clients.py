@@ -5,7 +5,7 @@ and states from ``in_process.clients``, so that the faults and the replay treat 
 """
 # ruff: noqa: SLF001 (kazoo keeps the session and the pending requests in private attributes)
 
-from _socket import MSG_DONTWAIT
+import _socket
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache
@@ -58,7 +58,7 @@ class RemoteClient(FaultyClient):
             return super().is_stopped
         try:
             with suppress(ConnectionError):
-                self._wake_socket.recv(1, MSG_DONTWAIT)
+                self._wake_socket.recv(1, _socket.MSG_DONTWAIT)
         except BlockingIOError:
             return False
         return True
@@ -77,7 +77,7 @@ class RemoteClient(FaultyClient):
         outcome = eventlet.Event()
         try:
             if self.client.connected:  # otherwise the next change of the state ends this attempt
-                self._wake_socket.send(ROUND_TRIP, MSG_DONTWAIT)
+                self._wake_socket.send(ROUND_TRIP, _socket.MSG_DONTWAIT)
         except OSError:  # the socket is full, or the process has just ended
             eventlet.spawn_after(_LOOK_S, outcome.send, False)
         else:

@@ -14,17 +14,13 @@ from typing import Any
 import pytest
 
 from . import measured_lines, servers
-from .run_request import OUR_HASH_SEED, RunRequest
+from .run_request import BLOCKED_LINKS_ADVICE, OUR_HASH_SEED, RunRequest
 
 _LINES_OF_A_STACK = 8
 _STOP_S = 5
 _IMITATION_ADVICE = (
     "If a started script computes without a pause or waits in a C library, such as gRPC or ZeroMQ, "
     "run it on real servers with --zookeeper-processes real."
-)
-_BLOCKED_LINKS_ADVICE = (
-    "While the test itself waits in a C library, such as gRPC or ZeroMQ, no client reaches the servers. "
-    "Make such calls in a script, and start that script."
 )
 
 
@@ -147,5 +143,5 @@ def _why_it_ended(log: str, request: RunRequest) -> str:
         return f"the test's process has ended without a result:\n{log}"
     stack = log.rpartition("(most recent call first):\n")[2].splitlines()[:_LINES_OF_A_STACK]
     problem = "the test hangs in a loop or in a blocking call, and was stopped here (innermost call first):"
-    advice = _BLOCKED_LINKS_ADVICE if request.has_real_processes else _IMITATION_ADVICE
+    advice = BLOCKED_LINKS_ADVICE if request.has_real_processes else _IMITATION_ADVICE
     return "\n".join([problem, *stack, advice])

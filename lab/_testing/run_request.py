@@ -7,6 +7,10 @@ from typing import Any
 SERVER_PLUGIN = "zookeeper-run-server"
 # Python reads this as 0. The spelling tells it from a test's own choice, which a real process inherits.
 OUR_HASH_SEED = "00"
+BLOCKED_LINKS_ADVICE = (
+    "While the test itself waits in a C library, such as gRPC or ZeroMQ, no client reaches the servers. "
+    "Make such calls in a script, and start that script."
+)
 
 
 @dataclass(frozen=True)

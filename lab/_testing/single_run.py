@@ -24,7 +24,7 @@ from lab._testing.green_threads import join_threads
 from lab._testing.own_modules import is_users
 from lab._testing.process_threads import belonging_to, owner_of
 from lab._testing.processes import Process
-from lab._testing.real_processes import RealProcess, RealSettings, real_waiting_lines
+from lab._testing.real_processes import RealProcess, RealSettings, real_waiting_lines, stall_sections
 from lab._testing.root_znode import root_znode
 from lab._testing.run_request import RunRequest
 from lab.simulated import clock
@@ -166,6 +166,7 @@ class SingleRun:
         """Learn that the run has failed. The replay ends here, and later failures are only consequences."""
         if not self._has_failed:
             self.outputs = [process._report() for process in self._processes()]
+            self.outputs += stall_sections(self._processes())
         self._note_exits()
         self._has_failed = True
         stop_recording()

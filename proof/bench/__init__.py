@@ -48,7 +48,7 @@ SECTIONS = {
     "replay": "time and memory to open and scrub the replay of 10,000 and 100,000 events",
     "scenarios": "time and memory of a move and an undo in a scenario",
     "scripts": "time and CPU time of a run of each script",
-    "fixture": "time of simulated seeds, cost of a request and memory under the pytest fixture",
+    "fixture": "simulated seeds, real processes, requests and memory under the pytest fixture",
     "pictures": "time for five workers to process an image of 1 to 75 megapixels",
     "photos": "time for five workers to process 30 photos of 12 megapixels, uploaded at once",
     "small-uploads": "latency and throughput of 10 kB uploads from 1, 8 and 30 clients",

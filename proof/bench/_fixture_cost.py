@@ -2,11 +2,13 @@
 
 import json
 import os
+import random
 import shutil
 import sys
 import tempfile
+import time
 from pathlib import Path
-from statistics import median
+from statistics import mean, median
 
 from lab.console import print_to_stderr
 from lab.course_modules import TOP
@@ -17,15 +19,19 @@ from proof.bench.sampling import Effort, FixtureCost, Measured
 _WORKLOADS = Path(__file__).with_name("_fixture_workloads.py")
 _TEST_FILE = "test_workloads.py"
 _ROUNDS = 3
+_PROCESS_ROUNDS = 5
+# Sessions expire only at a server's ticks. Without a random pause, a run would take a whole number of them.
+_TICK_S = 2
 _SEEDS = 20
 _MEMORY_SEEDS = 100
 _ELECTION_TARGET = 0.5
+_REAL_PROCESSES_TARGET = 1.25
 _REQUEST_TARGET = 2.0
 _MEMORY_TARGET = 1.02  # no growth, apart from the noise of the measurement
 
 
 def fixture(hosts: str, effort: Effort) -> Measured:
-    """Measure the time of seeds, the cost of a request, and memory. The servers at ``hosts`` are not used.
+    """Measure seeds, requests and memory in the simulation, and real processes on the servers ``hosts``.
 
     Raises:
         ChildProcessError: pytest failed or did not finish.
@@ -38,6 +44,7 @@ def fixture(hosts: str, effort: Effort) -> Measured:
             results.insert(0, _election_time(folder, effort))
         else:
             print_to_stderr("bench: fixture: the election is not timed without ZooKeeper for Java")
+        results.append(_real_processes_time(folder, hosts, effort))
         if sys.platform == "linux":
             results.append(_memory_growth(folder, effort))
         return results
@@ -50,6 +57,17 @@ def _election_time(folder: Path, effort: Effort) -> FixtureCost:
         real.append(_pytest_s(folder, "test_election", "--zookeeper", "java"))
     what = f"election with a crash: {_SEEDS} simulated seeds relative to a run on Java ({median(real):.1f} s)"
     return FixtureCost(what, median(simulated) / median(real), "x", _ELECTION_TARGET)
+
+
+def _real_processes_time(folder: Path, hosts: str, effort: Effort) -> FixtureCost:
+    times_s: dict[str, list[float]] = {"imitated": [], "real": []}
+    for _ in range(effort.times(_PROCESS_ROUNDS)):
+        for kind, samples in times_s.items():
+            time.sleep(random.uniform(0, _TICK_S))
+            samples.append(_pytest_s(folder, "test_election", "--zookeeper-processes", kind, ZK_HOSTS=hosts))
+    imitated_s, real_s = map(mean, times_s.values())
+    what = f"election with a crash: real processes relative to imitated ones ({imitated_s:.1f} s)"
+    return FixtureCost(what, real_s / imitated_s, "x", _REAL_PROCESSES_TARGET)
 
 
 def _request_cost(folder: Path, effort: Effort) -> FixtureCost:
@@ -78,8 +96,8 @@ def _measured(folder: Path, tests: str, seeds: int) -> list[dict[str, float]]:
     return [json.loads(line) for line in file.read_text(encoding="utf-8").splitlines()]
 
 
-def _pytest_s(folder: Path, tests: str, *options: str) -> float:
+def _pytest_s(folder: Path, tests: str, *options: str, **variables: str) -> float:
     """Run the tests whose names contain ``tests``, and return the elapsed time of the whole command."""
-    environ = {**os.environ, "PYTHONPATH": str(TOP), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    environ = {**os.environ, **variables, "PYTHONPATH": str(TOP), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     command = [sys.executable, "-m", "pytest", "-p", "lab._testing.plugin", _TEST_FILE, "-k", tests, *options]
     return run_command(f"pytest -k {tests} {' '.join(options)}", command, folder, environ).elapsed_s

@@ -134,7 +134,7 @@ def test_each_script_is_compared_with_the_same_baseline(results):
 
 def test_the_fixture_is_measured_in_ratios(results):
     ratios = results["fixture"]
-    assert len(ratios) == 1 + bool(java_install.find()) + (sys.platform == "linux")
+    assert len(ratios) == 2 + bool(java_install.find()) + (sys.platform == "linux")
     assert all(ratio["value"] > 0 and ratio["unit"] == "x" for ratio in ratios)
 
 

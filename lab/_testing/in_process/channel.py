@@ -15,6 +15,7 @@ from typing import Any
 FOLDER = os.path.dirname(os.path.dirname(__file__))
 DESCRIPTOR_BYTES = 4
 CHUNK_BYTES = 65536
+_SCALARS: tuple[type, ...] = (bool, int, float, bytes)
 _MARSHAL_VERSION = 4  # a child may have another version of Python
 
 
@@ -33,7 +34,7 @@ def _plain(value: Any) -> Any:
         return {key: _plain(each) for key, each in value.items()}
     if isinstance(value, str):
         return str.__str__(value)  # str() would give the name of an enumeration's member
-    for kind in (bool, int, float, bytes):
+    for kind in _SCALARS:
         if isinstance(value, kind):
             return kind(value)
     return None if value is None else True  # such as a watch's function

@@ -88,7 +88,7 @@ def _call(call: _Method, client: Any, request: Any, result: Any) -> Any:
         module = str(frame.f_globals.get("__name__"))
         if not module.startswith(("kazoo.", f"{__package__}.")):
             stack.append((module, code.co_filename, code.co_qualname, frame.f_lineno or 0))
-    request.test_number = next(_request_numbers)
+    request.test_number = next(_request_numbers) << 32 | os.getpid()  # a fork has a copy of the counter
     _tell(client, "request", request.test_number, request, stack)
     was_queued = call(client, request, result)
     if was_queued is False:

@@ -8,14 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from lab._testing.servers import real_hosts, server_kind
 from tests.commands import ROOT
 from tests.lab.testing import process_scenarios
 from tests.lab.testing.process_scenarios import SCENARIOS
 from tests.lab.testing.real_processes import RealSystem
 from tests.lab.testing.script_table import HELPER, IMPORTS, SCRIPTS
 from tests.lab.testing.student_folder import new_folder, run_pytest
-from tests.prerequisites import require_zookeeper
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="Windows has no SIGSTOP")
 
@@ -108,18 +106,16 @@ def script_tests(folder):
     return "test_scripts.py"
 
 
-@pytest.fixture(scope="module")
-def hosts(pytestconfig):
-    if server_kind(pytestconfig) != "ZK_HOSTS":
-        require_zookeeper()
-    return real_hosts(pytestconfig)
-
-
-@pytest.fixture(scope="module", params=["simulated", pytest.param("real", marks=pytest.mark.slow)])
+@pytest.fixture(
+    scope="module",
+    params=["simulated", *(pytest.param(way, marks=pytest.mark.slow) for way in ("real", "real processes"))],
+)
 def failures_of(request, folder):
-    """Return a function that runs a test file once, on one kind of servers."""
+    """Return a function that runs a test file once, with one kind of servers and of processes."""
     options = ["--zookeeper", "simulated"] if request.param == "simulated" else []
     variables = {} if options else {"ZK_HOSTS": request.getfixturevalue("hosts")}
+    if request.param == "real processes":
+        options = ["--zookeeper-processes", "real"]
     results = {}
 
     def run(file):
