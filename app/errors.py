@@ -6,7 +6,7 @@ A timeout is never "failed": the request may be on its way, and ZooKeeper may st
 
 An error that belongs to one package is defined there, next to the code that raises it:
 
-    app.jobs         Unusable, JobCodeError, JobProcessLost, Damaged
+    app.jobs         Unusable, JobCodeError, JobProcessLost, Damaged, ContractError
     app.checker      HistoryError, SearchLimitReached
     app.zookeeper    TransactionFailed: its callers turn it into one of the outcomes above
     app.consistency  DiskRefused, Behind

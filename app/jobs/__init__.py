@@ -12,6 +12,8 @@ from app.jobs.job import Job
 # The modules of this package that are not jobs.
 _NOT_JOBS = {
     "__main__",
+    "_contract",
+    "_job_state",
     "_local_run",
     "calls",
     "checksummed_files",

@@ -1,11 +1,24 @@
-"""This module runs a whole job in the current process, making only the engine's calls, in their order."""
+"""This module runs a whole job in the current process, with the engine's own calls and checks."""
 
-import zlib
-from collections.abc import Iterator
-from dataclasses import dataclass
+import hashlib
+import os
+import shutil
+import tempfile
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
+from typing import Any
 
-from app.jobs.job import Job, Split
+from app.jobs._contract import RULES, ContractError, check_ranges, ranges_of
+from app.jobs._job_state import take_snapshot
+from app.jobs.calls import Call, CallResult, Cut, Finish, Map, Reduce
+from app.jobs.checksummed_files import EMPTY, ByteSlice
+from app.jobs.job import Buffer, Job, Piece, Split
+
+_UPLOAD_NAME = f"upload.{'0' * 64}"  # a stored upload's name ends with its SHA-256, not with its extension
+_MAX_INLINE_BYTES = 4096
+_MAX_NAMED_VARIABLES = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +39,9 @@ class LocalRun:
 
 
 def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: int = 16) -> LocalRun:
-    """Run the job's steps: check, split, map, reduce, map again and finish. The job's exceptions propagate.
+    """Run a job as the workers do, but in this process. The job's exceptions propagate.
+
+    A job that changes its own variables is run twice more, to check that no result depends on them.
 
     Args:
         job: The ``JOB`` of a job's module.
@@ -35,34 +50,136 @@ def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: in
         chunk_size: The size of a piece, such as its number of lines.
 
     Raises:
-        AssertionError: The pieces do not match the file.
+        ValueError: The job breaks a rule of :class:`Job`. The message names the method and the remedy. The
+            error is also an AssertionError and a TypeError.
     """
-    source = Path(source)
     folder = Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
-    extension = job.check(source)
+    with tempfile.TemporaryDirectory(dir=folder, ignore_cleanup_errors=True) as temporary:
+        upload = Path(temporary, _UPLOAD_NAME)
+        try:
+            os.link(Path(source).resolve(), upload)
+        except OSError:
+            shutil.copyfile(source, upload)
+        done = _run_and_check_state(job, partial(_run, job, upload, Path(temporary, "run"), chunk_size))
+        if (array := done.out.with_name("array")).exists():
+            array.replace(folder / array.name)
+        return replace(done, out=done.out.replace(folder / done.out.name))
+
+
+def _run_and_check_state(job: Job, run: Callable[[Callable[[], None]], LocalRun]) -> LocalRun:
+    """Run the job. If it keeps state, repeat the run in the two extreme ways that a cluster may take.
+
+    Args:
+        job: The job. After a failure its state is set back, so that the next run fails too.
+        run: Runs the job, and calls its argument after each call of the job.
+    """
+    initial = final = take_snapshot(job)
+    changed: list[str] = []
+
+    def note_changes() -> None:
+        changed.extend(name for name in initial.changes() if name not in changed)
+
+    try:
+        done = run(note_changes)
+        if changed:
+            used = take_snapshot(job)
+            expected = _outcomes(done)
+            advice = (
+                f"the job keeps state in {', '.join(changed[:_MAX_NAMED_VARIABLES])}, but any call may run "
+                "in another process: pass data only in `about` and in the results"
+            )
+            _repeat(partial(run, lambda: None), expected, advice)  # one process serves a second upload
+            initial.restore()
+            _repeat(partial(run, initial.restore), expected, advice)  # each call gets a new process
+            final = used
+    finally:
+        final.restore()
+    return done
+
+
+def _repeat(run: Callable[[], LocalRun], expected: dict[str, object], advice: str) -> None:
+    """Run the job again, and raise ContractError if a method has another outcome."""
+    try:
+        found = _outcomes(run())
+    except Exception as error:
+        error.add_note(advice)
+        raise
+    for method, outcome in expected.items():
+        if found[method] != outcome:
+            raise ContractError(f"{method}() gave different results for the same arguments; {advice}")
+
+
+def _outcomes(done: LocalRun) -> dict[str, object]:
+    """Return what each method has produced, in the order of the calls."""
+    first, *later = done.results.values()
+    with done.out.open("rb") as file:
+        output = hashlib.file_digest(file, "sha256").digest()
+    return {
+        "split": done.split,
+        "map": first,
+        "reduce": done.given,
+        "in a later phase, map": later,
+        "finish": output,
+    }
+
+
+class _MappedSlice(ByteSlice, frozen=True):
+    """A slice that is read as a memoryview, as a large one is."""
+
+    def read(self, index: int | None = None) -> Buffer:
+        return memoryview(super().read(index))
+
+
+def _run(job: Job, upload: Path, folder: Path, chunk_size: int, after_call: Callable[[], None]) -> LocalRun:
+    """Make the engine's calls in their order. ``folder`` is emptied, and then gets their files."""
+
+    def perform(call: Call[CallResult]) -> CallResult:
+        encoded = call.answers.dump_json(call.perform(job, None))
+        after_call()
+        answer: CallResult = call.answers.validate_json(encoded)
+        return answer
+
+    def compute(kind: type[Map | Reduce], name: str, **arguments: Any) -> ByteSlice:
+        out = folder / "results" / name
+        call = kind(job=job.name, about=plan.about, out=out, most_inline=_MAX_INLINE_BYTES, **arguments)
+        return ByteSlice(file=out, **dict(perform(call)))
+
+    shutil.rmtree(folder, ignore_errors=True)
     array = folder / "array"
-    split = job.split(source, array, chunk_size)
-    file = source if split.in_source else array
-    results = {}
-    given = b""
-    for phase in job.phases:
-        mapped = [job.map(phase, piece, given, split.about) for piece in pieces(file, split)]
-        results[phase] = [bytes(result) for result in mapped]
-        if phase == job.phases[0]:
-            given = bytes(job.reduce(iter(results[phase]), split.about))
-    last = results[job.phases[-1]] if len(job.phases) > 1 else []
-    out = folder / f"out{extension}"
-    job.finish(given, iter(last), split.about, out)
-    return LocalRun(split, results, given, out)
+    plan = perform(Cut(job=job.name, source=upload, array=array, chunk_size=chunk_size))
+    file = upload if plan.in_source else array
+    check_ranges(file, plan.pieces)
+    # A piece's type depends on its size. With both types, a small input finds the mistakes of a large one.
+    parts = [
+        (_MappedSlice if index % 2 else ByteSlice)(size=size, crc32=crc32, file=file, offset=offset)
+        for index, (offset, size, crc32) in enumerate(plan.pieces)
+    ]
+    results: dict[str, list[bytes]] = {}
+    given = EMPTY
+    last: list[ByteSlice] = []
+    for phase in plan.phases:
+        mapped = [
+            compute(Map, f"{phase}.{index}", phase=phase, piece=part, given=given)
+            for index, part in enumerate(parts)
+        ]
+        results[phase] = [bytes(result.read()) for result in mapped]
+        if phase == plan.phases[0]:
+            given = compute(Reduce, "reduced", results=mapped)
+        else:
+            last = mapped
+    out = folder / f"out{plan.extension}"
+    perform(Finish(job=job.name, given=given, results=last, about=plan.about, out=out))
+    split = Split([Piece(*piece) for piece in plan.pieces], plan.about, plan.in_source)
+    return LocalRun(split, results, bytes(given.read()), out)
 
 
 def pieces(file: Path, split: Split) -> Iterator[memoryview]:
     """Yield the bytes of each piece, verified as in the engine, and read-only like mapped memory."""
     content = memoryview(file.read_bytes())
-    assert split.pieces, "split must return at least one piece"
-    for piece in split.pieces:
-        part = content[piece.offset : piece.offset + piece.length]
-        assert len(part) == piece.length > 0, f"{piece} is empty or ends after the file: correct split"
-        assert zlib.crc32(part) == piece.crc32, f"{piece} has the wrong checksum: correct split"
-        yield part
+    ranges = ranges_of(split, file)
+    if not ranges:
+        raise ContractError(RULES["pieces"])
+    check_ranges(file, ranges)
+    for offset, length, _ in ranges:
+        yield content[offset : offset + length]

@@ -19,6 +19,7 @@ from pydantic import Base64Bytes, BaseModel, Field, JsonValue, NonNegativeInt, T
 from app import _crc32, jobs
 from app._old_names import OldNames, old_keywords
 from app._writeback import Writeback
+from app.jobs import _contract
 from app.jobs.checksummed_files import ByteSlice, Damaged, new_file, write
 from app.jobs.job import MAX_PIECES, Buffer, Job, Unusable
 
@@ -26,6 +27,8 @@ log = logging.getLogger(__name__)
 
 _MAX_MESSAGE_CHARS = 300  # the length limit of an error message or a rejection
 _MAX_TRACE_FRAMES, _MAX_TRACE_CHARS = 8, 4_000  # limits for a logged traceback; its last frames are the job's
+# Up to this size, every piece of an input is verified before the upload is accepted.
+_MAX_VERIFIED_BYTES = 4 << 20
 # Errors that may be temporary: a resource is exhausted, or a volume is unavailable.
 _RESOURCE_ERRNOS = {
     errno.ENOSPC, errno.EDQUOT, errno.EIO, errno.ESTALE, errno.ETIMEDOUT, errno.ENOTCONN, errno.ENFILE,
@@ -129,22 +132,26 @@ class Cut(Call[SplitResult]):
         extension = job.check(self.source)
         with new_file(self.array):
             split = job.split(self.source, self.array, self.chunk_size)
-        if not (split.in_source or self.array.is_file()):
-            raise ValueError("split() wrote no array file: if the tasks read the upload, pass in_source=True")
-        pieces = [(piece.offset, piece.length, piece.crc32) for piece in split.pieces]
-        for offset, size, crc32 in pieces[-1:]:  # checking all is slow, and most bugs affect the last
-            cut = self.source if split.in_source else self.array
-            try:
-                ByteSlice(size=size, crc32=crc32, file=cut, offset=offset).read()
-            except Damaged as error:
-                raise ValueError("split() returned a piece with a wrong offset, length or CRC-32") from error
-        return SplitResult(
-            extension=extension,
-            phases=job.phases,
-            pieces=pieces,
-            about=dict(split.about),
-            in_source=split.in_source,
-        )
+        pieces = _contract.ranges_of(split, self.array)
+        try:
+            about = dict(split.about)
+        except (TypeError, ValueError) as error:
+            raise _contract.ContractError(_contract.RULES["about"]) from error
+        try:
+            result = SplitResult(
+                extension=extension,
+                phases=getattr(job, "phases", ()),
+                pieces=pieces,
+                about=about,
+                in_source=split.in_source,
+            )
+        except ValidationError as error:
+            raise _contract.ContractError(_contract.RULES[str(error.errors()[0]["loc"][0])]) from error
+        _contract.check_plan(result.phases, result.about, len(self.answers.dump_json(result)))
+        is_small = sum(length for _, length, _ in result.pieces) <= _MAX_VERIFIED_BYTES
+        verified = result.pieces if is_small else result.pieces[-1:]  # most bugs affect the last piece
+        _contract.check_ranges(self.source if result.in_source else self.array, verified)
+        return result
 
 
 class Check(Call[None]):
@@ -175,8 +182,9 @@ class Map(Call[ComputedValue]):
 
     def perform(self, job: Job, file: IO[bytes] | None) -> ComputedValue:
         given = self.given.read()
-        result = job.map(self.phase, self.piece.read(0), given, self.about)
-        return _inline_or_write(result, self.out, self.most_inline)
+        with _contract.explaining_buffers("map"):
+            result = job.map(self.phase, self.piece.read(0), given, self.about)
+        return _inline_or_write(_contract.result_bytes("map", result), self.out, self.most_inline)
 
 
 class Reduce(Call[ComputedValue]):
@@ -191,7 +199,9 @@ class Reduce(Call[ComputedValue]):
 
     def perform(self, job: Job, file: IO[bytes] | None) -> ComputedValue:
         results = (result.read(index) for index, result in enumerate(self.results))
-        return _inline_or_write(job.reduce(results, self.about), self.out, self.most_inline)
+        with _contract.explaining_buffers("reduce"):
+            value = job.reduce(results, self.about)
+        return _inline_or_write(_contract.result_bytes("reduce", value), self.out, self.most_inline)
 
 
 class Finish(Call[None]):
@@ -205,10 +215,9 @@ class Finish(Call[None]):
     out: Path
 
     def perform(self, job: Job, file: IO[bytes] | None) -> None:
-        with new_file(self.out), Writeback(self.out) as writeback:
+        with new_file(self.out), Writeback(self.out) as writeback, _contract.explaining_buffers("finish"):
             job.finish(self.given.read(), self._read_results(writeback), self.about, self.out)
-            if not self.out.is_file():
-                raise ValueError("finish() wrote no output file: it must create the file `out`")
+            _contract.check_output(self.out)
 
     def _read_results(self, writeback: Writeback) -> Iterator[Buffer]:
         """Yield the verified results. The disk stores the output meanwhile, which shortens its sync."""
@@ -231,12 +240,8 @@ class Preview(Call[bytes | None]):
         return job.preview(file, self.most_px)
 
 
-def _inline_or_write(value: Buffer, out: Path, most_inline: int) -> ComputedValue:
+def _inline_or_write(data: memoryview, out: Path, most_inline: int) -> ComputedValue:
     """Return a small result inline, or write a large result to ``out``."""
-    try:
-        data = memoryview(value).cast("B")
-    except TypeError as error:
-        raise TypeError(f"map() and reduce() must return bytes, not {type(value).__name__}") from error
     inline = b64encode(data).decode() if len(data) <= most_inline else None
     if inline is None:
         write(out, data)
@@ -272,8 +277,16 @@ def perform_and_encode(call: Call[Any], file: IO[bytes] | None = None) -> bytes:
         else:
             # A job may be a student's code, so any exception is reported as the call's outcome.
             trace = traceback.format_exc(limit=-_MAX_TRACE_FRAMES)[-_MAX_TRACE_CHARS:]
-            outcome = {"raised": f"{type(why).__name__}: {error_line(why)}", "trace": trace}
+            outcome = {"raised": _describe(why), "trace": trace}
     return json.dumps(outcome).encode()
+
+
+def _describe(error: Exception) -> str:
+    """Return one line about an exception of a job, with its last note, which may give the remedy."""
+    if isinstance(error, _contract.ContractError):
+        return error_line(error)
+    note = "".join(f" ({error_line(note)})" for note in getattr(error, "__notes__", [])[-1:])
+    return f"{type(error).__name__}: {error_line(error)}{note}"
 
 
 def _is_transient(call: Call[Any], error: OSError) -> bool:

@@ -13,6 +13,7 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import CancelledError
 from contextlib import ExitStack
+from copy import deepcopy
 from importlib import import_module
 from pathlib import Path
 
@@ -21,7 +22,8 @@ from pydantic import JsonValue
 from app import jobs
 from app._old_names import OldNames
 from app.command_hints import Parser, python_command
-from app.jobs.checksummed_files import ByteSlice, new_file
+from app.jobs import _contract
+from app.jobs.checksummed_files import ByteSlice, Damaged, new_file
 from app.jobs.job import Buffer, Job, Unusable
 
 try:
@@ -74,7 +76,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         )
     except Unusable as error:
         return _report_failure(jobs.find(args.job).refusal(error))
-    except OSError as error:
+    except (OSError, _contract.ContractError) as error:
         return _report_failure(str(error))
     except (KilledWorker, CancelledError):
         return _report_failure("a Dask worker died, and its pieces of the input were lost: run the job again")
@@ -89,7 +91,8 @@ def _report_failure(why: str) -> int:
 def run(client: Client, job: Job, source: Path, out: Path, chunk_size: int = _CHUNK_SIZE) -> None:
     """Run a job on a Dask cluster, calling its methods in the same order as the engine.
 
-    Exceptions from the job and from Dask propagate.
+    Exceptions from the job and from Dask propagate. The job's results are checked as on the workers, but
+    the limits that come from ZooKeeper do not apply.
 
     Args:
         client: The connection to the cluster.
@@ -101,19 +104,24 @@ def run(client: Client, job: Job, source: Path, out: Path, chunk_size: int = _CH
     Raises:
         ImportError: The scheduler or a worker cannot import the job.
         OSError: A file cannot be read or written.
+        ValueError: The job breaks a rule of :class:`Job`. The message names the method and the remedy.
     """
+    if not getattr(job, "phases", ()) or isinstance(job.phases, str):
+        raise _contract.ContractError(_contract.RULES["phases"])
     extension = job.check(source)
     for everywhere in (client.run_on_scheduler, client.run):
         everywhere(import_module, job.__module__)  # fail early, without Dask's long error report
     with tempfile.TemporaryDirectory() as folder:
         array = Path(folder) / "array"
         split = job.split(source, array, chunk_size)
+        ranges = _contract.ranges_of(split, array)
         file = source if split.in_source else array
-        slices = [
-            ByteSlice(size=piece.length, crc32=piece.crc32, file=file, offset=piece.offset)
-            for piece in split.pieces
-        ]
-        pieces = client.scatter([bytes(slice_.read()) for slice_ in slices], hash=False)
+        slices = [ByteSlice(size=size, crc32=crc32, file=file, offset=at) for at, size, crc32 in ranges]
+        try:
+            pieces = client.scatter([bytes(slice_.read()) for slice_ in slices], hash=False)
+        except Damaged:
+            _contract.check_ranges(file, ranges)  # it names the job's mistake
+            raise
     given: Buffer = b""
     results: list[Future] = []
     for phase in job.phases:
@@ -121,11 +129,13 @@ def run(client: Client, job: Job, source: Path, out: Path, chunk_size: int = _CH
             _run_map_task, pieces, pure=False, job=job.name, phase=phase, given=given, about=split.about
         )
         if phase == job.phases[0]:
-            given = bytes(job.reduce(_fetch_results(client, results), split.about))
+            reduced = job.reduce(_fetch_results(client, results), split.about)
+            given = bytes(_contract.result_bytes("reduce", reduced))
     last = results if len(job.phases) > 1 else []
     part = out.with_name(f"{out.name}.part{extension}")
     with new_file(part):
         job.finish(given, _fetch_results(client, last), split.about, part)
+        _contract.check_output(part)
         part.replace(out)
 
 
@@ -133,7 +143,8 @@ def _run_map_task(
     piece: Buffer, job: str, phase: str, given: Buffer, about: Mapping[str, JsonValue]
 ) -> bytes:
     """Run one map task on a Dask worker, which looks up the job by name."""
-    return bytes(jobs.find(job).map(phase, piece, given, about))
+    result = jobs.find(job).map(phase, piece, given, deepcopy(about))  # a worker's tasks may share `about`
+    return bytes(_contract.result_bytes("map", result))
 
 
 def _fetch_results(client: Client, results: list[Future]) -> Iterator[Buffer]:

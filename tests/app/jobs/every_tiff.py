@@ -15,7 +15,7 @@ from typing import NamedTuple
 import numpy as np
 import tifffile
 
-from app.jobs import run_locally
+from app.jobs._local_run import _run
 from app.jobs.equalize import JOB
 from app.jobs.job import Unusable
 from tests.app.jobs.reference import equalized, equalized_colour
@@ -200,7 +200,9 @@ def ending(kind, content, folder):
     source.unlink(missing_ok=True)  # some file systems sync a file that is written again
     source.write_bytes(content)
     try:
-        output = tifffile.imread(run_locally(JOB, source, folder).out).reshape(HEIGHT, WIDTH, -1)
+        # run_locally would search the same job for state thousands of times.
+        done = _run(JOB, source, folder / "run", 16, after_call=lambda: None)
+        output = tifffile.imread(done.out).reshape(HEIGHT, WIDTH, -1)
     except Unusable as error:
         return Ending("refused" if "is not supported" in str(error) else "called damaged")
     expected = expected_output(kind, content)

@@ -1,0 +1,118 @@
+"""This module checks what a job's methods return, for the workers, for a local run and for Dask."""
+
+import math
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from pydantic import JsonValue
+
+from app import _crc32
+from app.jobs.job import MAX_PIECES, Buffer, Split
+
+# The limits of a plan in ZooKeeper. A test compares them with the master's, which jobs cannot import.
+MAX_NUMBER = (1 << 62) - 1
+MAX_PLAN_BYTES = 1_048_575 - 32_768
+RESERVED_PHASES = ("backup_ack", "outcome", "plan", "result")
+
+_BLOCK_BYTES = 1 << 20
+
+# The rule for each field of a SplitResult.
+RULES = {
+    "extension": 'check() must return the extension of the output file, such as ".txt": a dot and up to five '
+    "lowercase letters or digits",
+    "phases": 'phases must be a valid tuple of 1 to 20 names, such as ("counts",) with its comma: use only '
+    'ASCII letters, digits, "_" and "-" in a name',
+    "pieces": f"split() must return from 1 to {MAX_PIECES:,} pieces, each as "
+    "Piece(offset, length, zlib.crc32(its_bytes))",
+    "about": "split() must return `about` as a dict of JSON values: use only str keys, and convert each "
+    "value to str, int, float, bool, list or dict",
+    "in_source": "split() must set in_source to True or False",
+}
+
+
+class ContractError(ValueError, TypeError, AssertionError):
+    """A job has broken a rule of :class:`Job`. The message names the method and the remedy.
+
+    Programs for earlier releases catch these mistakes as any of the three base classes.
+    """
+
+
+def ranges_of(split: Split, array: Path) -> list[tuple[int, int, int]]:
+    """Return the offset, length and CRC-32 of each piece. Raises ContractError if ``split`` is incomplete."""
+    if not hasattr(split, "pieces"):
+        raise ContractError(f"split() must return Split(pieces, about), not {type(split).__name__}")
+    if not (split.in_source or array.is_file()):
+        raise ContractError("split() wrote no array file: if the tasks read the upload, pass in_source=True")
+    pieces = list(split.pieces)
+    if not all(hasattr(piece, "crc32") for piece in pieces):
+        raise ContractError(RULES["pieces"])
+    return [(piece.offset, piece.length, piece.crc32) for piece in pieces]
+
+
+def check_ranges(file: Path, ranges: Iterable[tuple[int, int, int]]) -> None:
+    """Raise ContractError unless each offset, length and CRC-32 matches the file."""
+    size = file.stat().st_size
+    with file.open("rb") as handle:
+        for offset, length, crc32 in ranges:
+            present = max(0, min(length, size - offset))
+            handle.seek(min(offset, size))
+            found = 0
+            for start in range(0, present, _BLOCK_BYTES):
+                found = _crc32.crc32(handle.read(min(_BLOCK_BYTES, present - start)), found)
+            if (present, found) != (length, crc32):
+                raise ContractError(
+                    "split() returned a piece with a wrong offset, length or CRC-32: count bytes, not "
+                    "characters, and pass exactly the piece's bytes to zlib.crc32"
+                )
+
+
+def check_plan(phases: Sequence[str], about: JsonValue, size: int) -> None:
+    """Raise ContractError if the master could not store a split whose JSON has ``size`` bytes."""
+    if len({*phases, *RESERVED_PHASES}) < len(phases) + len(RESERVED_PHASES):
+        raise ContractError(
+            f"the names in phases must differ from each other and from {', '.join(RESERVED_PHASES)}: "
+            "rename the phase"
+        )
+    if size > MAX_PLAN_BYTES:
+        raise ContractError(
+            "split() returned more in `about` than a znode can store: write large data to the file `array`"
+        )
+    if _has_huge_number(about):
+        raise ContractError("split() returned a number of more than 62 bits in `about`: convert it to str")
+
+
+def _has_huge_number(value: JsonValue) -> bool:
+    if isinstance(value, dict | list):
+        return any(map(_has_huge_number, value.values() if isinstance(value, dict) else value))
+    return isinstance(value, int | float) and MAX_NUMBER < abs(value) < math.inf  # JSON makes infinity null
+
+
+def result_bytes(method: str, result: Buffer) -> memoryview:
+    """Return the bytes that ``map`` or ``reduce`` has returned. Raises ContractError for any other value."""
+    try:
+        view = memoryview(result)
+    except TypeError:
+        raise ContractError(
+            f"{method}() must return bytes, not {type(result).__name__}: encode the result, for example "
+            "with json.dumps(result).encode()"
+        ) from None
+    return view.cast("B") if view.c_contiguous and view.nbytes else memoryview(view.tobytes())
+
+
+def check_output(out: Path) -> None:
+    """Raise ContractError unless ``finish`` has created this file."""
+    if not out.is_file():
+        raise ContractError("finish() wrote no output file: it must create the file `out`")
+
+
+@contextmanager
+def explaining_buffers(method: str) -> Iterator[None]:
+    """Add the remedy as a note to an exception that comes from confusing bytes with a memoryview."""
+    try:
+        yield
+    except (TypeError, AttributeError) as error:
+        lacking = error.name if isinstance(error, AttributeError) and isinstance(error.obj, bytes) else None
+        if "memoryview" in str(error) or (lacking and hasattr(memoryview, lacking)):
+            error.add_note(f"{method}() may receive bytes or a memoryview: convert its data with bytes(...)")
+        raise

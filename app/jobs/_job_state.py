@@ -1,0 +1,201 @@
+"""This module finds the variables in which a job could keep state, and can set them back.
+
+They are the attributes of the job and of its classes, the global variables that its functions name, their
+default arguments, and the contents of all these. A copy of the job would not do: it shares the variables of
+its class and module, and a correct job may hold something that cannot be copied, such as a lock.
+"""
+
+from collections import deque
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+from itertools import chain
+from operator import is_
+from random import Random
+from types import CodeType, FunctionType, ModuleType, SimpleNamespace
+from typing import Any
+
+from app.jobs.job import Job
+
+_MISSING = object()
+
+
+class _Place:
+    """Something that can change, with the contents that it had when this object was created."""
+
+    def __init__(self, name: str, holder: Any) -> None:
+        self._name = name
+        self._holder = holder
+        self._saved = self._read()
+
+    def _read(self) -> Any:
+        raise NotImplementedError
+
+    def restore(self) -> None:
+        """Put the saved contents back."""
+        raise NotImplementedError
+
+    def changes(self) -> list[str]:
+        """Return the names of the variables whose contents differ from the saved ones."""
+        raise NotImplementedError
+
+    def contents(self) -> list[tuple[str, object]]:
+        """Return the saved values, each with the name of its variable."""
+        return []
+
+
+class _Container(_Place):
+    """A dictionary, a set, a list or a deque."""
+
+    def _read(self) -> list[object]:
+        holder = self._holder
+        return list(chain.from_iterable(holder.items()) if isinstance(holder, dict) else holder)
+
+    def restore(self) -> None:
+        self._holder.clear()
+        if isinstance(self._holder, dict):
+            for key, value in zip(self._saved[::2], self._saved[1::2], strict=True):
+                self._holder[key] = value
+        elif isinstance(self._holder, set):
+            self._holder.update(self._saved)
+        else:
+            self._holder.extend(self._saved)
+
+    def changes(self) -> list[str]:
+        now = self._read()
+        return [] if len(now) == len(self._saved) and all(map(is_, now, self._saved)) else [self._name]
+
+    def contents(self) -> list[tuple[str, object]]:
+        return [(self._name, value) for value in self._saved]
+
+
+class _Memory(_Place):
+    """A bytearray or a numpy array."""
+
+    def _read(self) -> Any:
+        return self._holder.copy()
+
+    def restore(self) -> None:
+        self._holder[slice(None) if isinstance(self._holder, bytearray) else ...] = self._saved
+
+    def changes(self) -> list[str]:
+        as_bytes = getattr(type(self._holder), "tobytes", bytes)
+        return [] if as_bytes(self._holder) == as_bytes(self._saved) else [self._name]
+
+
+class _Attributes(_Place):
+    """The attributes of an object, a class or a module. Its name ends with a dot."""
+
+    def _read(self) -> dict[str, object]:
+        found = dict(getattr(self._holder, "__dict__", {}))
+        for name in getattr(type(self._holder), "__slots__", ()):
+            found[name] = getattr(self._holder, name, _MISSING)
+        return {name: value for name, value in found.items() if name[:2] != "__" and value is not _MISSING}
+
+    def _changed_names(self) -> list[str]:
+        now = self._read()
+        names = now | self._saved
+        return [name for name in names if now.get(name, _MISSING) is not self._saved.get(name, _MISSING)]
+
+    def restore(self) -> None:
+        base: Any = type if isinstance(self._holder, type) else object  # a frozen dataclass would refuse
+        for name in self._changed_names():
+            if name in self._saved:
+                base.__setattr__(self._holder, name, self._saved[name])
+            else:
+                base.__delattr__(self._holder, name)
+
+    def changes(self) -> list[str]:
+        return [self._name + name for name in self._changed_names()]
+
+    def contents(self) -> list[tuple[str, object]]:
+        return [(self._name + name, value) for name, value in self._saved.items()]
+
+
+class _Globals(_Attributes):
+    """The global variables that a function names. The module's other variables may belong to a test."""
+
+    def _read(self) -> dict[str, object]:
+        variables = self._holder.__globals__
+        return {name: variables[name] for name in _names_in(self._holder.__code__) if name in variables}
+
+    def restore(self) -> None:
+        for name in self._changed_names():
+            self._holder.__globals__.pop(name, None)
+        self._holder.__globals__.update(self._saved)
+
+    def contents(self) -> list[tuple[str, object]]:
+        defaults = self._holder.__defaults__, self._holder.__kwdefaults__
+        return [*super().contents(), (f"a default argument of {self._holder.__name__}()", defaults)]
+
+
+@lru_cache(maxsize=1024)
+def _names_in(code: CodeType) -> tuple[str, ...]:
+    inner = (_names_in(constant) for constant in code.co_consts if isinstance(constant, CodeType))
+    return tuple(chain(code.co_names, *inner))
+
+
+@dataclass(frozen=True, slots=True)
+class Snapshot:
+    """The state of a job at one moment.
+
+    Attributes:
+        places: The parts that can be compared and set back.
+        opaque: The names of the variables that change invisibly when they are used, such as an iterator.
+    """
+
+    places: list[_Place]
+    opaque: list[str]
+
+    def changes(self) -> list[str]:
+        """Return the names of the variables that have changed, or may have."""
+        return [name for place in self.places for name in place.changes()] + self.opaque
+
+    def restore(self) -> None:
+        """Set the variables back."""
+        for place in self.places:
+            if place.changes():
+                place.restore()
+
+
+def take_snapshot(job: Job) -> Snapshot:
+    """Return the current state of a job. The inner state of a library is left out."""
+    modules = {kind.__module__ for kind in type(job).__mro__ if kind not in Job.__mro__}
+    snapshot = Snapshot([], [])
+    seen: dict[int, object] = {}  # it holds the values, so that no id is used again
+    pending: deque[tuple[str, object]] = deque([("self", job)])
+    while pending:
+        name, value = pending.popleft()
+        if isinstance(value, str | bytes | int | float) or id(value) in seen:
+            continue
+        seen[id(value)] = value
+        if isinstance(value, tuple):
+            pending.extend((name, item) for item in value)
+        elif isinstance(value, staticmethod | classmethod):
+            pending.append((name, value.__func__))
+        elif place := _place_of(name, value, modules):
+            snapshot.places.append(place)
+            pending.extend(place.contents())
+            pending.append((name, value.__bases__ if isinstance(value, type) else type(value)))
+        elif isinstance(value, Iterator | Random) or hasattr(type(value), "hexdigest"):
+            snapshot.opaque.append(name)
+    return snapshot
+
+
+def _place_of(name: str, value: object, modules: Collection[str]) -> _Place | None:
+    """Return the place for a value, or None if the value is immutable or belongs to a library."""
+
+    def is_own(module: str) -> bool:
+        return module in modules or str(module).startswith("app.jobs.")
+
+    if isinstance(value, dict | set | list | deque):
+        return _Container(name, value)
+    if isinstance(value, bytearray) or type(value).__name__ == "ndarray":  # a worker must not import numpy
+        return _Memory(name, value)
+    if isinstance(value, FunctionType):
+        return _Globals("", value) if is_own(value.__module__) else None
+    if isinstance(value, type | ModuleType):
+        module = value.__module__ if isinstance(value, type) else value.__name__
+        return _Attributes(f"{value.__name__}.", value) if is_own(module) else None
+    has_own_attributes = isinstance(value, SimpleNamespace) or is_own(type(value).__module__)
+    return _Attributes(f"{name}.", value) if has_own_attributes else None

@@ -1,0 +1,63 @@
+"""These tests check that ``run_locally`` passes correct jobs, and explains the mistakes of the others."""
+
+import pytest
+
+from app.jobs import _contract, run_locally
+from app.mapreduce.records import RECORD_CHILDREN
+from app.zookeeper.client import MAX_ZNODE_BYTES
+from app.zookeeper.znode_parsing import MAX_INTEGER
+from tests.app.jobs.job_table import ANSWER, REFUSED, RIGHT, STATEFUL, Row, local_output
+
+MISTAKEN = REFUSED | STATEFUL
+
+
+@pytest.mark.parametrize("title", RIGHT)
+def test_a_correct_job_passes_twice_in_one_folder(title, tmp_path):
+    job = RIGHT[title].load(tmp_path)
+    assert [local_output(job, tmp_path) for _ in range(2)] == [ANSWER] * 2
+
+
+@pytest.mark.parametrize("title", MISTAKEN)
+def test_a_mistaken_job_fails_each_time(title, tmp_path):
+    job = MISTAKEN[title].load(tmp_path)
+    for _ in range(2):
+        with pytest.raises(Exception, match=MISTAKEN[title].fragment):
+            local_output(job, tmp_path)
+
+
+def test_a_small_input_shows_that_a_large_piece_cannot_be_decoded(tmp_path):
+    row = Row("decodes", "    def map(self, phase, piece, *_): return piece.decode().encode()", "may receive")
+    assert type(row.local_error(tmp_path)) is AttributeError
+
+
+def test_a_wrong_piece_is_an_assertion_error(tmp_path):
+    assert isinstance(REFUSED["first checksum"].local_error(tmp_path), AssertionError)
+
+
+def test_every_piece_of_a_large_input_is_verified(tmp_path):
+    job = REFUSED["first checksum"].load(tmp_path)
+    (tmp_path / "text.txt").write_bytes(b"word " * (1 << 20))
+    with pytest.raises(ValueError, match="CRC-32"):
+        local_output(job, tmp_path)
+
+
+def test_a_job_that_records_its_calls_has_those_of_one_run(tmp_path):
+    body = "    calls = []\n    def map(self, phase, *_): return self.calls.append(phase) or b'0'"
+    job = Row("records", body, "").load(tmp_path)
+    local_output(job, tmp_path)
+    assert job.calls == ["count"] * 4
+
+
+def test_only_the_array_and_the_output_remain(tmp_path):
+    local_output(RIGHT["new files and an empty piece"].load(tmp_path), tmp_path)
+    assert sorted(file.name for file in (tmp_path / "run").iterdir()) == ["array", "out.txt"]
+
+
+def test_a_missing_input_is_named(tmp_path):
+    with pytest.raises(FileNotFoundError, match=r"absent\.txt"):
+        run_locally(RIGHT["plain"].load(tmp_path), tmp_path / "absent.txt", tmp_path)
+
+
+def test_the_limits_of_a_split_are_those_of_the_masters_plan():
+    limits = _contract.MAX_NUMBER, _contract.MAX_PLAN_BYTES, _contract.RESERVED_PHASES
+    assert limits == (MAX_INTEGER, MAX_ZNODE_BYTES, RECORD_CHILDREN)
