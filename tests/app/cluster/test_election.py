@@ -1,5 +1,6 @@
 """These tests check the election of primary and backup: seats (election znodes), epochs and fencing."""
 
+import errno
 from functools import partial
 from unittest.mock import Mock, create_autospec
 
@@ -23,9 +24,9 @@ MADE = (*paths.ROOTS, paths.EPOCH)
 
 
 class Stander:
-    """A candidate that only records the roles that it is given. If ``is_full``, joining fails."""
+    """A candidate that only records the roles that it is given. Joining raises ``disk_error``."""
 
-    is_full = False
+    disk_error = None
 
     def __init__(self, place, name, machine=""):
         self.name = name
@@ -51,8 +52,8 @@ class Stander:
     def _note(self, part, leading):
         self.leading = leading
         self.parts.append(part)
-        if part == "join" and self.is_full:
-            raise OSError("the disk is full")
+        if part == "join" and self.disk_error:
+            raise self.disk_error
 
     @property
     def part(self):
@@ -127,7 +128,7 @@ def test_backup_on_leaders_machine_is_replaced_once_another_has_copied(stands, m
     a, b = stands.stander("a", "node-1"), stands.stander("b", "node-1")
     eventually(lambda: stands.epoch().backup == "b")
     before = stands.epoch()
-    monkeypatch.setattr(Stander, "is_full", True)
+    monkeypatch.setattr(Stander, "disk_error", OSError("the disk is full"))
     c = stands.stander("c", "node-2")
     eventually(lambda: c.parts.count("join") > 1)
     assert stands.epoch() == before
@@ -136,6 +137,18 @@ def test_backup_on_leaders_machine_is_replaced_once_another_has_copied(stands, m
     assert (a.part, stands.epoch().primary, stands.epoch().backup) == ("lead", "a", "c")
     expire(a.client, stands.place.hosts)
     eventually(lambda: stands.epoch().primary == "c" and stands.epoch().backup in ("a", "b"))
+
+
+@pytest.mark.parametrize("code", ["ENOSPC", "EROFS", "EIO", "EACCES", "none"])
+def test_candidate_whose_disk_fails_lets_the_next_become_the_backup(stands, monkeypatch, code):
+    monkeypatch.setattr("app.cluster.election._ERROR_PAUSE_S", 0.05)
+    a, b = stands.pair()
+    failing, healthy = stands.stander("c"), stands.stander("d")
+    failing.disk_error = OSError(getattr(errno, code, None), "the disk fails")
+    expire(b.client, stands.place.hosts)
+    eventually(lambda: healthy.part == "backup", what="the healthy candidate is the backup")
+    assert "join" in failing.parts
+    assert (a.part, stands.epoch().backup) == ("lead", "d")
 
 
 def test_backup_takes_over_and_old_primary_rejoins_last(stands):

@@ -10,6 +10,7 @@ import io
 import os
 import shutil
 import tempfile
+import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -229,6 +230,27 @@ def read_by_a_worker(folder):
     reader = ReducedValue(client, "job", Volume(cluster.root / "shared"))
     values = {bytes(reader.read().read()).decode() for _ in range(20)}
     return [sorted(values), sum(client.get(path)[0] == written for path in replicas)]
+
+
+def crash_during_a_task(folder):
+    """Return the time from a worker's crash to the next claim of its task, and the session timeout."""
+    cluster = Cluster(folder)
+    nodes = cluster.stage.ensemble.nodes
+    pair = cluster.stage.epoch.primary, cluster.stage.epoch.backup
+
+    def holders():
+        return {path: node.data.decode() for path, node in nodes.items() if path.endswith("/lock")}
+
+    def locks_of_plain_workers():
+        return [(path, name) for path, name in holders().items() if name not in pair]
+
+    cluster.upload("short", 5)
+    assert until(locks_of_plain_workers, 60, 0.02)
+    lock, victim = locks_of_plain_workers()[0]
+    cluster.hosts[victim].crash()
+    crashed = time.monotonic()
+    assert until(lambda: holders().get(lock, victim) != victim, 120, 0.02)
+    return [time.monotonic() - crashed, cluster.stage.session_s]
 
 
 if __name__ == "__main__":

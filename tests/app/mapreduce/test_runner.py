@@ -134,6 +134,20 @@ def test_a_full_disk_does_not_count_as_an_error_of_the_job(job, step):
     assert job.output() == OUTPUT
 
 
+@pytest.mark.parametrize(
+    "error",
+    [OSError(errno.EROFS, "read-only"), OSError(errno.ESTALE, "stale"), KeyError("a bug")],
+    ids=["read-only", "unavailable", "a bug"],
+)
+def test_any_error_outside_the_jobs_code_only_delays_the_job(job, error, monkeypatch):
+    link_result = Mock(side_effect=[*[error] * MAX_ERRORS, None])
+    monkeypatch.setattr(job.shared, "link_result", link_result)
+    job.upload()
+    job.start_worker()
+    assert job.output() == OUTPUT
+    assert link_result.call_count > MAX_ERRORS
+
+
 def test_a_waiting_job_shows_its_reason(job):
     job.code.reduce = Mock(side_effect=DISK_FULL)
     job.upload()
