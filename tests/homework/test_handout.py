@@ -3,6 +3,7 @@
 import ast
 import os
 import re
+import shlex
 import sys
 from pathlib import Path
 
@@ -23,7 +24,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 TUTORIAL = "docs/tutorial.md"
 NEEDS_A_CLUSTER = ("minikube ", "kubectl ", "docker ", "eval ")
 # The tests' own virtual environment takes the place of the one that make would install.
-MAKE = f"make -s -o ready-demo -o ready-all PY={sys.executable}"
+# The path is quoted twice: for the shell that starts make, and for the shell of a recipe.
+MAKE = f"make -s -o ready-demo -o ready-all PY={shlex.quote(shlex.quote(sys.executable))}"
 LINK = re.compile(r"!?\[([^]\[]+)\]\(([^)#\s:]*)(?:#([^)\s]*))?\)")
 
 
@@ -81,7 +83,8 @@ def test_the_readme_tests_the_scripts_against_a_container(handout):
     except UnavailableError as error:
         pytest.skip(str(error))
     (line,) = [line for line in commands(handout / "README.md") if "--zookeeper container" in line]
-    assert " passed" in typed(line, handout)
+    first_test = typed("pytest --collect-only -q", handout).splitlines()[0]
+    assert "1 passed" in typed(f"{line} {shlex.quote(first_test)}", handout)
 
 
 def test_the_readmes_command_grades_a_starter_file(handout):

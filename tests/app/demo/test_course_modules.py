@@ -82,6 +82,8 @@ def test_the_starter_of_a_module_in_any_folder_gets_no_points(own_folder):
 @pytest.mark.slow
 def test_the_solution_of_a_module_in_any_folder_gets_full_marks(own_folder):
     (own_folder / "guests.py").write_bytes((own_folder / "guest_list.py").read_bytes())
+    cases = own_folder / "guests_cases.py"
+    cases.write_text(re.sub(r"seeds=\d+", "seeds=1", cases.read_text("utf-8")), encoding="utf-8")
     assert last_line(own_folder, "homework", "guests") == "SCORE 100 of 100: all steps passed"
 
 

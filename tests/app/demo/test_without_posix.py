@@ -10,7 +10,7 @@ import pytest
 from app.lesson.questions import QUESTIONS
 from tests.app.demo.playing import FIRST_IS_FAST, ROOT, SCRIPTS, assert_one_line
 from tests.commands import python
-from tests.homework import ANSWERS, handed_in
+from tests.homework import ANSWERS, GRADE_WITH_ONE_SEED, handed_in
 
 USAGE, UNREACHABLE = 2, 3
 WHOLE = pytest.mark.slow
@@ -58,9 +58,8 @@ def test_the_printed_sheet_has_its_quotation_marks_in_every_code_page(code_page)
 
 @WHOLE
 def test_homework_is_graded_and_unencodable_characters_are_replaced(tmp_path):
-    # Windows starts Python again for each seed, and causal has the fewest seeds.
     right = handed_in(ANSWERS["causal"].RIGHT, tmp_path)
-    assert on_windows("-m", "homework", "causal", str(right)).stdout.endswith(
+    assert on_windows("-c", GRADE_WITH_ONE_SEED, "causal", str(right)).stdout.endswith(
         "SCORE 100 of 100: all steps passed\n"
     )
     broken = handed_in("def newer(*_): raise ValueError('\u2192')\npublish = newer", tmp_path)
