@@ -109,7 +109,7 @@ def can_apply(applied: Vector, vector: Vector, origin: int) -> bool:
     The replica applies the writes of each origin once, in the order of their
     numbers, and each write only after its dependencies. For example, the write
     with the origin 2 and the vector (1, 3, 0) is the third write of replica 2.
-    It depends on the first write of replica 1.
+    It depends on the first write of replica 1. A write can arrive twice.
 
     Args:
         applied: The vector of the replica that has received the write.

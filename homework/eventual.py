@@ -90,7 +90,7 @@ def publish(znode: Znode, change: dict[str, Any]) -> dict[str, Any]:
     Args:
         znode: The znode that stores the configuration.
         change: The keys to set, with their new values. Every other key must
-            keep its value.
+            keep its value. A value can also be 0, "" or False.
 
     Returns:
         The whole configuration that your successful write stored.

@@ -25,7 +25,7 @@ They must work for any number of replies. They use two types:
 
 - `Version(counter, writer)` has an integer `counter` and a string `writer`.
   You can compare versions with `<` and `==`. The counters are compared first,
-  and the writers break a tie.
+  and the writers break a tie. A counter can be 0, or very large.
 - `Versioned(version, value)` is the reply of one replica. It has a `Version`
   and a value of type `bytes`.
 
@@ -88,6 +88,6 @@ def needs_write_back(answers: Sequence[Versioned], w: int) -> bool:
         answers: The replies that the read has received, one for each replica
             that responded.
         w: The size of a write quorum: the number of replicas that must store a
-            write.
+            write. It can be greater than the number of replies.
     """
     raise NotImplementedError

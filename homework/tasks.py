@@ -94,7 +94,7 @@ def is_free(task: Task, session: int) -> bool:
 
     Args:
         task: The task, as the worker has just read it.
-        session: The id of the worker's session.
+        session: The id of the worker's session. An id can be negative.
     """
     raise NotImplementedError
 

@@ -20,11 +20,11 @@ class EndlessLoop(BaseException):
 
 
 @contextmanager
-def limited_calls(file: Path) -> Iterator[None]:
+def limited_calls(file: Path, max_lines: int = _MAX_LINES) -> Iterator[None]:
     """Limit each call into the submission ``file`` inside the block.
 
     Raises:
-        EndlessLoop: A call has run too many lines of the file.
+        EndlessLoop: A call has run more than ``max_lines`` lines of the file.
         RecursionError: Too many calls of the file's functions are nested.
     """
     name, depth, lines = str(file), 0, 0
@@ -46,8 +46,8 @@ def limited_calls(file: Path) -> Iterator[None]:
             lines += 1
             if depth > _MAX_DEPTH:
                 raise RecursionError("maximum recursion depth exceeded")
-            if lines > _MAX_LINES:
-                raise EndlessLoop(f"{_MAX_LINES:,} steps")
+            if lines > max_lines:
+                raise EndlessLoop(f"{max_lines:,} steps")
         return in_submission
 
     previous = sys.gettrace()

@@ -8,6 +8,7 @@ again, and lists that FUNCTION, which is not called any more. The submission's o
 
 import importlib
 import os
+import re
 import signal
 import sys
 import traceback
@@ -35,6 +36,8 @@ from homework.grading.submission import (
 
 LOOP_S = 10.0  # CPU time, so that a busy machine does not matter; a correct submission needs about 1 s
 _MAX_MESSAGE_LENGTH = 2000  # a submission can produce text of any length
+# Feedback shows only the two ends of a hash, where the hashes of the test cases differ.
+_HASH = re.compile(r"(?<=sha256=')([0-9a-f]{6})[0-9a-f]{52}([0-9a-f]{6})(?=')")
 _TESTING = "testing "  # begins the line that names a function
 _NOT_LOADED = "The file could not be loaded, so no function was tested."
 _MISFIT = (
@@ -130,7 +133,7 @@ def _row(function: str, status: FunctionStatus, message: str) -> FunctionResult:
         name=function,
         status=status,
         message=_one_line(message),
-        input=_one_line(details.call),
+        input=_one_line(_HASH.sub(r"\1...\2", details.call)),
         expected=_one_line(details.expected),
         got=_one_line(details.got),
     )

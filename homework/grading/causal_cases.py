@@ -1,16 +1,18 @@
 """This module holds the test cases of the assignment ``causal``, and the feedback for each mistake."""
 
 import random
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache, partial, reduce
-from itertools import combinations, product
+from itertools import chain, combinations, product
 from numbers import Integral
+from pathlib import Path
 from types import ModuleType
 from typing import TypeAlias
 
 from app._project.protocols import CAUSAL
 from homework.grading import Assignment, Mistake, Severity
 from homework.grading._edge_inputs import BOUNDARIES, separate
+from homework.grading._growth import work_grows
 
 _Vector: TypeAlias = tuple[int, ...]
 
@@ -22,6 +24,13 @@ _GUARANTEES = {
     "monotonic writes": ("write", "write", "A replica could apply the client's writes in the wrong order"),
     "writes follow reads": ("write", "read", "A replica could show a reply before its question"),
 }
+_MAX_SMALL_ENTRY = 101
+# These are cheap even for a function that lists the writes, and still expose `is` in place of `==`.
+_ONE_LARGER_ENTRY = (
+    ((257, 0, 1), (258, 0, 1)),
+    ((258, 0, 1), (257, 0, 1)),
+    ((1, 257, 0), (1, separate(257), 1)),
+)
 _NO_RESULT = "{} returned None, but it must return True or False. Does every path end with a return?"
 
 
@@ -64,6 +73,28 @@ def _generated_pairs() -> list[tuple[_Vector, _Vector]]:
     return pairs
 
 
+def _lists_writes(submission: ModuleType, call: Callable[[_Vector, _Vector], object]) -> bool:
+    """Return whether a function of two vectors goes through their writes, which the statement allows."""
+
+    def with_entries(entry: int) -> None:
+        lower, higher = (entry, entry, entry), (entry, entry + 1, entry)
+        call(lower, higher)
+        call(higher, lower)
+
+    return work_grows(Path(getattr(submission, "__file__", "")), with_entries)
+
+
+def _pairs_for(
+    submission: ModuleType, call: Callable[[_Vector, _Vector], object]
+) -> Iterator[tuple[_Vector, _Vector]]:
+    """Yield the generated pairs that a function can finish. It is not called until a pair is needed."""
+    if _lists_writes(submission, call):
+        yield from (pair for pair in _generated_pairs() if max(chain(*pair)) <= _MAX_SMALL_ENTRY)
+        yield from _ONE_LARGER_ENTRY
+    else:
+        yield from _generated_pairs()
+
+
 def _is_vector(result: object) -> bool:
     return isinstance(result, tuple | list) and [isinstance(n, Integral) for n in result] == [True] * 3
 
@@ -93,9 +124,8 @@ _COVERS = (
 
 
 def _covers(submission: ModuleType) -> Iterator[str]:
-    cases: list[tuple[_Vector, _Vector, str, Severity]] = [(*case, "failed") for case in _COVERS]
-    cases += [(have, need, "", "nearly correct") for have, need in _generated_pairs()]
-    for have, need, hint, severity in cases:
+    generated = ((have, need, "") for have, need in _pairs_for(submission, submission.covers))
+    for have, need, hint in chain(_COVERS, generated):
         got, expected = submission.covers(have, need), _includes(have, need)
         if bool(got) != expected:
             problem = (
@@ -105,6 +135,7 @@ def _covers(submission: ModuleType) -> Iterator[str]:
                 f"that requires {need}."
             )
             message = _NO_RESULT.format("covers") if got is None else f"{problem} {hint}".strip()
+            severity: Severity = "failed" if (have, need, hint) in _COVERS else "nearly correct"
             call = f"covers({have}, {need})"
             yield Mistake(message, severity, call=call, expected=repr(expected), got=repr(got))
 
@@ -120,7 +151,7 @@ _MERGE = (
 
 
 def _merge(submission: ModuleType) -> Iterator[str]:
-    for one, other in (*_MERGE, *_generated_pairs()):
+    for one, other in chain(_MERGE, _pairs_for(submission, submission.merge)):
         got, expected, call = submission.merge(one, other), _union(one, other), f"merge({one}, {other})"
         if not _is_vector(got):
             yield _not_a_vector(call, expected, got)
@@ -189,7 +220,11 @@ def _required(submission: ModuleType) -> Iterator[str]:
 def _edge_requirements(submission: ModuleType) -> Iterator[str]:
     """Pass large entries, and texts that are equal to the student's literals without being those objects."""
     chosen = tuple(map(separate, _GUARANTEES))
-    for entry, operation in product(BOUNDARIES, (separate("read"), separate("write"))):
+    operations = separate("read"), separate("write")
+    lists_writes = _lists_writes(
+        submission, lambda *vectors: [submission.required(name, *vectors, chosen) for name in operations]
+    )
+    for entry, operation in product((99,) if lists_writes else BOUNDARIES, operations):
         read, written = (entry + 1, entry, 0), (entry, entry + 1, 0)
         for guarantees in (chosen, *((name,) for name in chosen)):
             got = submission.required(operation, read, written, guarantees)
@@ -244,10 +279,9 @@ def _wrong_application(applied: _Vector, vector: _Vector, origin: int) -> str:
 
 
 def _can_apply(submission: ModuleType) -> Iterator[str]:
-    generated = [
-        (*pair, origin) for pair in _generated_pairs() for origin in (1, 2, 3) if pair[1][origin - 1]
-    ]
-    for case in (*_CAN_APPLY, *generated):
+    pairs = _pairs_for(submission, lambda applied, vector: submission.can_apply(applied, vector, 2))
+    generated = ((*pair, origin) for pair in pairs for origin in (1, 2, 3) if pair[1][origin - 1])
+    for case in chain(_CAN_APPLY, generated):
         got, expected = submission.can_apply(*case), _is_due(*case)
         if bool(got) != expected:
             message = _NO_RESULT.format("can_apply") if got is None else _wrong_application(*case)

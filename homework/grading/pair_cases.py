@@ -11,14 +11,22 @@ from app.consistency.engine.transactions import Ack, Digest
 from homework.grading import Assignment, Mistake, Severity
 from homework.grading._edge_inputs import BOUNDARIES, separate
 
-BEFORE, NOW = Epoch(3, "ada", "a", "bob", "b"), Epoch(4, "bob", "b", "dave", "d")
-LONG_AGO = Epoch(1, "ada", "a", "carol", "c")
+
+class _StatedEpoch(Epoch):
+    """An epoch that feedback shows with only the fields that the statement describes."""
+
+    def __repr__(self) -> str:
+        return f"Epoch(number={self.number}, primary={self.primary!r}, backup={self.backup!r})"
+
+
+BEFORE, NOW = _StatedEpoch(3, "ada", "a", "bob", "b"), _StatedEpoch(4, "bob", "b", "dave", "d")
+LONG_AGO = _StatedEpoch(1, "ada", "a", "carol", "c")
 ORDER, OTHER = Digest.of(b"order"), Digest.of(b"other")  # equally long
 VALID = Ack.by("bob", BEFORE, ORDER)
 # The name of each backup begins with the name of its primary, and the numbers are large.
-_LATE = Epoch(BOUNDARIES[-1], "worker-1", "a", "worker-10", "b")
-_LATER = Epoch(_LATE.number + 1, "worker-10", "b", "worker-100", "c")
-_ALONE = Epoch(_LATE.number + 1, "worker-10", "b")
+_LATE = _StatedEpoch(BOUNDARIES[-1], "worker-1", "a", "worker-10", "b")
+_LATER = _StatedEpoch(_LATE.number + 1, "worker-10", "b", "worker-100", "c")
+_ALONE = _StatedEpoch(_LATE.number + 1, "worker-10", "b")
 
 
 def _edge_acks(*epochs: Epoch) -> Iterator[tuple[Ack, Digest]]:

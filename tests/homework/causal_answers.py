@@ -92,6 +92,26 @@ def can_apply(applied, vector, origin):
 """
 WRONG = mistakes(RIGHT, _WRONG)
 
+# The statement says that a vector stands for a set of writes. These correct answers take that literally.
+_WITH_WRITES = """
+def covers(have, need):
+    present = writes(have)
+    return all(write in present for write in writes(need))
+def merge(one, other):
+    both = {*writes(one), *writes(other)}
+    return tuple(sum(origin == replica for origin, _ in both) for replica in (1, 2, 3))
+def can_apply(applied, vector, origin):
+    return set(writes(vector)) - set(writes(applied)) == {(origin, vector[origin - 1])}
+"""
+_EACH_WRITE = "(origin, n + 1) for origin, count in enumerate(vector, 1) for n in range(count)"
+LISTING_WRITES = {
+    "sets": f"{_WITH_WRITES}def writes(vector): return {{{_EACH_WRITE}}}",
+    "lists": f"{_WITH_WRITES}def writes(vector): return [{_EACH_WRITE}]",
+    "ranges": "def merge(one, other): return tuple(len({*range(a), *range(b)}) for a, b in zip(one, other))",
+    "bits": "def covers(have, need): return not any((2**b - 1) & ~(2**a - 1) for a, b in zip(have, need))",
+    "loops": "def covers(have, need): return all(n < a for a, b in zip(have, need) for n in range(b))",
+}
+
 # Each of these replaces a part of RIGHT, and is right too.
 OTHER_STYLES = {
     "lists": "def merge(one, other): return [max(one[i], other[i]) for i in range(len(one))]",

@@ -10,6 +10,7 @@ import pytest
 from app.consistency import causal
 from homework.grading import causal_in_place
 from homework.grading.causal_cases import REFERENCE
+from homework.grading.grader import run_cases
 from homework.grading.isolated_run import ASSIGNMENTS
 from tests.homework import causal_answers, complaints, handed_in
 
@@ -39,6 +40,27 @@ def test_the_expected_requirements_are_those_of_the_protocol():
 def test_a_right_answer_in_another_style_passes(style, tmp_path):
     answer = f"{causal_answers.RIGHT}\n{causal_answers.OTHER_STYLES[style]}"
     assert not any(complaints("causal", handed_in(answer, tmp_path)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("style", causal_answers.LISTING_WRITES)
+def test_a_right_answer_that_lists_the_writes_passes(style, tmp_path):
+    answer = f"{causal_answers.RIGHT}\n{causal_answers.LISTING_WRITES[style]}"
+    assert [row.message for row in run_cases("causal", handed_in(answer, tmp_path))] == [""] * 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("body", "status"),
+    [
+        ("return all(len({*range(a), *range(b)}) is a for a, b in zip(have, need))", "nearly correct"),
+        ("while max(have) > 256: pass\n    return all(map(int.__ge__, have, need))", "failed"),
+    ],
+    ids=["is", "endless"],
+)
+def test_a_costly_function_is_still_tested_beyond_the_small_integers(body, status, tmp_path):
+    answer = f"{causal_answers.RIGHT}\ndef covers(have, need):\n    {body}"
+    assert run_cases("causal", handed_in(answer, tmp_path))[0].status == status
 
 
 def test_the_feedback_names_the_function_whose_result_does_not_fit_its_caller(tmp_path):

@@ -1,5 +1,7 @@
 """These tests check that the test cases find the mistakes which only unusual inputs expose."""
 
+import re
+
 import pytest
 
 from homework.grading.case_runner import check_functions
@@ -16,3 +18,16 @@ def test_a_mistake_on_unusual_inputs_costs_points_in_one_function(name, title, t
     lost = [row for row in check_functions(name, handed_in(source, tmp_path)) if not row.passed]
     assert [row.status for row in lost] == [status]
     assert all((lost[0].input, lost[0].expected, lost[0].got))
+
+
+@pytest.mark.parametrize("result", ["True", "1 / 0"])
+def test_feedback_on_pair_shows_only_the_stated_fields(result, tmp_path):
+    answer = f"def is_valid_ack(ack, epoch, digest): return {result}"
+    row, *_ = check_functions("pair", handed_in(answer, tmp_path))
+    assert " Epoch(number=3, primary='ada', backup='bob')" in row.input
+
+
+def test_feedback_on_pair_shortens_two_hashes_but_shows_that_they_differ(tmp_path):
+    source, _ = WRONG["pair"]["the beginning of the hash"]
+    row, *_ = check_functions("pair", handed_in(source, tmp_path))
+    assert [len(shown) for shown in set(re.findall("sha256='(.*?)'", row.input))] == [15, 15]

@@ -1,6 +1,8 @@
 """These tests check that a submission is loaded alike by every version of Python, or gets a warning."""
 
+import io
 import sys
+from contextlib import redirect_stdout
 
 import pytest
 
@@ -28,6 +30,22 @@ OLD_SYNTAX = [
     'text = f"""{"a"} "b"\n{f\'{1}\'}"""',
     'text = f"\\"{1}\\""',
 ]
+CHOICES_OF_UTF8 = {
+    "wrapped": "sys.stdout = io.TextIOWrapper(sys.stdout.buffer, encoding='utf-8')",
+    "detached": "sys.stdout = codecs.getwriter('utf-8')(sys.stdout.detach())",
+    "reopened": "sys.stdout = open(sys.stdout.fileno(), 'w', encoding='utf-8', closefd=False)",
+    "reconfigured": "sys.stdout.reconfigure(encoding='utf-8')",
+    "input": "sys.stdin = io.TextIOWrapper(sys.stdin.buffer, encoding='utf-8')",
+}
+
+
+@pytest.mark.parametrize("place", ["Windows", "browser"])
+@pytest.mark.parametrize("choice", CHOICES_OF_UTF8)
+def test_an_answer_may_choose_the_encoding_of_its_streams(choice, place, tmp_path):
+    prints = "print('→')\nright = newer\ndef newer(*copies): return print('→') or right(*copies)"
+    answer = "\n".join(["import codecs, io, sys", CHOICES_OF_UTF8[choice], eventual_answers.RIGHT, prints])
+    with redirect_stdout(io.StringIO() if place == "browser" else io.TextIOWrapper(io.BytesIO(), "cp1252")):
+        assert complaints("eventual", handed_in(answer, tmp_path)) == ["", ""]
 
 
 def test_an_annotation_may_name_something_that_is_not_defined(tmp_path):

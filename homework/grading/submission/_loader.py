@@ -16,6 +16,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 
 from app._project.folders import PACKAGES
+from homework.grading.submission._streams import own_streams
 
 
 @lru_cache(maxsize=16)  # the test cases load a submission many times
@@ -152,7 +153,8 @@ def load_submission(file: Path, *, module_name: str = "answer", folder: Path | N
     hook = _OwnModules(file, own_folder)
     sys.meta_path.insert(sys.meta_path.index(PathFinder), hook)
     try:
-        StudentLoader(module_name, str(file)).exec_module(module)
+        with own_streams():
+            StudentLoader(module_name, str(file)).exec_module(module)
     finally:
         hook.restore_path()
     return module
