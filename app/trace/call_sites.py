@@ -21,10 +21,7 @@ _LIBRARY_FILES = (
     "app/compat",
     "app/trace/",
     "app/zookeeper/",
-    "lab/_testing/failures",  # these four wrap a program's threads, listeners and requests
-    "lab/_testing/listeners",
-    "lab/_testing/plain_clients",
-    "lab/_testing/process_threads",
+    "lab/_testing/",  # it wraps a program's threads, listeners and requests
     "lab/simulated/",
 )
 _HARNESS_FILES = (
@@ -38,6 +35,8 @@ _HARNESS_FILES = (
     "lab/",
     "proof/",
 )
+# The fixture sends only this request of its own through a program's client.
+_HARNESS_FUNCTION = ("lab/_testing/faulty_client.py", "wait_until_connected")
 _TOURS = "app/demo/_tours/"  # these are protocol code, like a user's demo
 _MAX_DEPTH = 12
 _MAX_TEXT = 200
@@ -116,7 +115,7 @@ class CallSites:
         file = ""
         if str(frame.f_globals.get("__name__")).partition(".")[0] not in _LIBRARIES:
             file = _short_path(code.co_filename)
-            if not file.startswith(_LIBRARY_FILES):
+            if not file.startswith(_LIBRARY_FILES) or (file, code.co_name) == _HARNESS_FUNCTION:
                 is_harness = file.startswith(_HARNESS_FILES) and not file.startswith(_TOURS)
                 layer = "harness" if is_harness else "protocol"
         function = self._functions[id(code)] = _Function(

@@ -37,8 +37,8 @@ def _inline(data: str) -> str:
 
 def _quoted(data: str) -> str:
     """Return a znode's data for a sentence, in which "holds 3 a red" would be hard to read."""
-    text = _inline(data) if data else ""
-    return text if text.startswith('"') else f'"{text}"'
+    text = shown(data) if data else ""
+    return text if text.startswith(('"', "{")) else f'"{text}"'
 
 
 def _path_text(path: str) -> str:
@@ -80,6 +80,7 @@ class GeneralView(View):
             material.failure.partition("\n")[0], set(self._uses), material.of_kind("znode")
         )
         self._tree = self.board.tree = ZnodeTree(is_observed=not self.is_simulated, named=self._named)
+        self._has_named_evidence = False
         self._transaction = (-1, -1)  # the position and the zxid of the latest change
         self._abandoned: set[Exchange] = set()  # their senders crashed before the reply
 
@@ -203,7 +204,7 @@ class GeneralView(View):
             text = text if self.is_simulated else f"A reply shows that {text}"
             step = self.board.tell("change", event["at_ns"], text, lane)
         self._transaction = self.board.position, event["zxid"]
-        self.board.last_evidence = self.board.position
+        self._note_evidence(event["path"])
         self._show_in_tree(event)
         self.show(lane, State() if lane is self._others else self._znode_state(event))
         return step
@@ -214,9 +215,16 @@ class GeneralView(View):
         if action["op"] in ("get", "exists", "children") and action["path"] != "/":
             self._tree.read(self.board.position, action["path"], exchange.result)
         if exchange.result.get("data"):
-            self.board.last_evidence = self.board.position
+            self._note_evidence(action["path"])
         if not self.is_simulated and "children" in exchange.result and "omitted" not in exchange.result:
             self._remove_unlisted(action["path"], exchange.result)
+
+    def _note_evidence(self, path: str = "") -> None:
+        """Let the replay open at this step, unless only an earlier one is about a znode of the failure."""
+        is_named = not self._named.isdisjoint((path, posixpath.dirname(path)))
+        self._has_named_evidence |= is_named
+        if is_named or not self._has_named_evidence:
+            self.board.last_evidence = self.board.position
 
     def _remove_unlisted(self, parent: str, reply: Event) -> None:
         """On real servers, often only a list of children reveals that an ephemeral znode is gone."""
@@ -230,7 +238,7 @@ class GeneralView(View):
 
     def fault_happened(self, event: Event) -> None:
         """End the exchanges of a participant that has crashed, because no reply can reach it."""
-        self.board.last_evidence = self.board.position
+        self._note_evidence()
         lane = self.participants.get(event["participant"])
         if lane is None or lane.state.fault != _CRASHED:
             return

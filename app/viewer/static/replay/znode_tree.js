@@ -14,6 +14,7 @@ import { isUnreachable, stateAt } from "./track.js";
  * @property {string} mark What the step does to the znode, or LAST_CHANGE, or "".
  * @property {string} [before] The value that the last change has replaced.
  * @property {boolean} isNamed
+ * @property {boolean} exists A child can prove this, although the trace has no state of the znode.
  * @property {boolean} isShown
  */
 
@@ -76,7 +77,7 @@ export class ZnodeTree {
       drawn.content = content;
     });
     const named = step === scene.focus ? rows.findLast((row) => row.isNamed) : undefined;
-    const wanted = named ?? rows.find(isCurrent) ?? rows.find((row) => row.mark);
+    const wanted = rows.find(isCurrent) ?? named ?? rows.find((row) => row.mark);
     if (wanted) this.reveal(this.drawn[rows.indexOf(wanted)].element);
   }
 
@@ -110,11 +111,14 @@ function rowsAt(znodes, step, showsNamed) {
     else if (isLastChange) mark = lastStep === step ? `just ${changes[index]?.change}` : LAST_CHANGE;
     const before = isLastChange ? states.findLast((each) => each.from < lastStep)?.value : undefined;
     const isNamed = named && showsNamed;
-    return { state, mark, before, isNamed, isShown: state?.value !== undefined || Boolean(mark || state?.doubt || isNamed) };
+    const exists = state?.value !== undefined;
+    return { state, mark, before, isNamed, exists, isShown: exists || Boolean(mark || state?.doubt || isNamed) };
   });
   for (let index = rows.length - 1; index >= 0; index--) {
     const { parent } = znodes[index];
-    if (parent !== null && rows[index].isShown) rows[parent].isShown = true;
+    if (parent === null) continue;
+    rows[parent].isShown ||= rows[index].isShown;
+    rows[parent].exists ||= rows[index].exists;
   }
   return rows;
 }
@@ -139,7 +143,7 @@ function fillRow(element, znode, row, isObserved) {
   name.style.setProperty("--depth", String(znode.depth));
   const data = html("td");
   if (state?.value) data.append(html("span", `data colour-${state.colour}`, state.value));
-  if (state?.value === undefined && row.mark !== "just deleted") {
+  if (!row.exists && row.mark !== "just deleted") {
     const absence = isObserved ? "not seen" : "does not exist";
     data.append(html("span", "remark", state?.change === "deleted" ? "deleted" : absence));
   }

@@ -3,6 +3,7 @@
 import json
 import random
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -50,6 +51,8 @@ def test_random_requests(zookeeper, seed):
             with zk.transaction() as transaction:
                 for _ in range(choose.randint(2, 4)):
                     write(choose, paths, transaction.create, transaction.set_data, transaction.delete)
+        elif choose.random() < 0.15:  # kazoo sends the create from a callback, and no line of the test does
+            zookeeper.run(partial(zk.ensure_path, f"/{choose.choice(NAMES)}-parent"))
         else:
             with suppress(BadVersionError, NoChildrenForEphemeralsError, NodeExistsError, NotEmptyError):
                 write(choose, paths, zk.create, zk.set, zk.delete)

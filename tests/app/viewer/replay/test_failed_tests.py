@@ -67,6 +67,16 @@ def test_no_step_shows_a_tree_that_the_server_never_had():
         assert [tree for tree, _ in groupby(shown)] == [tree for tree, _ in groupby([{}, *contents.values()])]
 
 
+def test_requests_from_kazoos_callbacks_are_told():
+    texts = [text for _, scene, _ in random_test() for text in texts_of(scene)]
+    assert [text for text in texts if re.search("asks ZooKeeper to create /[^/]*-parent\\.", text)]
+
+
+def test_the_fixtures_own_sync_is_not_told():
+    _, scene, _ = random_test()[0]
+    assert {text.split()[0] for text in texts_of(scene) if "(sync)" in text} == {"observer"}
+
+
 def test_the_failure_has_the_assertions_message_and_code():
     _, scene, _ = random_test()[0]
     message, code = scene["failure"]
@@ -113,6 +123,7 @@ def test_the_znode_in_the_message_is_marked_and_gets_a_lane_with_its_children(me
     scene = scene_of(builder, message)
     assert [path for path, znode in znodes_of(scene).items() if znode["named"]] == ["/jobs/12"]
     assert znode_lanes(scene) >= {"/jobs/12", "/jobs/12/ack"}
+    assert texts_of(scene)[scene["focus"]].startswith("/jobs/12/ack now holds")
 
 
 @pytest.mark.parametrize(
