@@ -221,7 +221,7 @@ class GeneralView(View):
 
     def _note_evidence(self, path: str = "") -> None:
         """Let the replay open at this step, unless only an earlier one is about a znode of the failure."""
-        is_named = not self._named.isdisjoint((path, posixpath.dirname(path)))
+        is_named = any(f"{path}/".startswith(f"{named}/") for named in self._named)
         self._has_named_evidence |= is_named
         if is_named or not self._has_named_evidence:
             self.board.last_evidence = self.board.position
