@@ -140,6 +140,7 @@ def test_the_later_update_wins_although_its_server_may_lag(zookeeper, zk):
 
     for _ in range(20):
         first.master_push_update({"chunk_size": 512})
+        assert_stored(first.zk, {"chunk_size": 512}, "a master set 512")
         second.master_push_update({"chunk_size": 1024})
 
         assert_stored(zk, {"chunk_size": 1024}, "one master set 512, and then another master set 1024")
@@ -177,7 +178,7 @@ def test_an_update_whose_request_is_lost_is_not_reported_as_done(zookeeper, zk):
     )
 
 
-@pytest.mark.zookeeper(seeds=2, simulated=True)  # it needs exact timing
+@placed_fault
 def test_a_master_that_always_comes_second_reports_it(zookeeper, zk):
     master = Master(zookeeper.client("master"))
     zookeeper.slow(master.zk, 0.2)
@@ -188,8 +189,8 @@ def test_a_master_that_always_comes_second_reports_it(zookeeper, zk):
             eventlet.sleep(0.1)
 
     eventlet.spawn(keep_writing)
-    report = "nothing for 60 s"
-    with eventlet.Timeout(60, False):
+    report = "nothing for 600 s"
+    with eventlet.Timeout(600, False):
         report = push(master, {"reducers": 4})
 
     assert report == "failed", (

@@ -94,6 +94,7 @@ def client(zookeeper):
     client = QuorumClient(zookeeper.client("admin"))
     client.create_object("x")
     set_alive(client, ALL)
+    client.zk.set("/nodes/worker-1", b"")  # a replica is alive whatever the version of this znode is
     return client
 
 
@@ -456,26 +457,28 @@ def test_a_value_is_on_w_replicas_at_the_answer(zookeeper, client, operation):
     before_each(user.zk, "set", lambda i: eventlet.sleep(i / 5))
     before_each(user.zk, "get", lambda i: eventlet.sleep(i / 20))
 
-    for count in range(1, W):
-        for unfinished in (FIRST[:count], FIRST[-count:]):
-            counter, _ = max(client.read_replica("x", i).version for i in ALL)
-            value = b"pink-%d." % counter
-            for i in ALL:  # two writes have chosen the same counter
-                client.write_replica("x", i, (counter + 1, b"a"), b"red")
-            for i in unfinished:
-                client.write_replica("x", i, (counter + 1, b"b"), value)
+    quickest = ALL[:R]
+    cases = [(b"pink", part) for count in range(1, W) for part in (ALL[:count], quickest[-count:])]
 
-            if operation == "write":
-                write_on(user, value, ALL)
-            else:
-                value = read_on(user, ALL)
+    for value, unfinished in [*cases, (b"red", [1]), (b"", [1])]:
+        counter, _ = max(client.read_replica("x", i).version for i in ALL)
+        version = (counter + 1, b"b")
+        for i in ALL:  # two writes have chosen the same counter
+            client.write_replica("x", i, (counter + 1, b"a"), b"red")
+        for i in unfinished:
+            client.write_replica("x", i, version, value)
 
-            stored = holders(client, value)
-            assert len(stored) >= W, (
-                f"A {operation} may end only when W={W} replicas have its value, or a read can miss it. "
-                f"At the answer, only replicas {stored} have {value!r}."
-            )
-            eventlet.sleep(3)
+        if operation == "write":
+            write_on(user, value, ALL)
+        else:
+            read_on(user, ALL)
+
+        stored = [i for i in ALL if client.read_replica("x", i).version >= version]
+        assert len(stored) >= W, (
+            f"A {operation} may end only when W={W} replicas have its version, or a later read can miss it. "
+            f"At the answer, only replicas {stored} have the newest version of {value!r}."
+        )
+        eventlet.sleep(3)
 
 
 @placed_fault
@@ -506,13 +509,17 @@ def test_concurrent_writes_never_share_a_version(zookeeper, client, monkeypatch)
             versions[value] = tuple(version)
             raise TimeoutError
 
-    writers = [Unheard(zookeeper.client(name)) for name in "ab"] * 30
+    writers = [Unheard(zookeeper.client(name)) for name in "ab"] * 40
     zookeeper.run(*(partial(write, writer, b"%d" % number) for number, writer in enumerate(writers)))
 
     assert len(set(versions.values())) == len(writers), (
         "Two values must never have the same version, or the replicas cannot order them. "
         f"{len(writers)} concurrent writes of two clients chose {len(set(versions.values()))} versions."
     )
+    for version in sorted(versions.values()):
+        client.write_replica("x", 1, version, b"red")
+        found = tuple(client.read_replica("x", 1).version)
+        assert found == version, f"A replica must store a version unchanged. {version} became {found}."
 
 
 @placed_fault
@@ -584,12 +591,13 @@ def test_a_read_of_a_replica_first_lets_its_server_catch_up(zookeeper, client):
     zk.sync = lambda path: stale.clear() or sync(path)
     zk.transaction = lambda: stale.clear() or transaction()
 
-    for value in (b"red", b"green"):
+    for value in (b"red", b"green", b"blue"):
         eventlet.sleep(0.1)
         stale.update({path: get(path) for path in (f"/objects/x/replica_{i}" for i in ALL)})
         write_on(client, value, ALL)
 
-        found = reader.quorum_read("x")
+        i = holders(client, value)[0]
+        found = reader.read_replica("x", i).value if value == b"blue" else reader.quorum_read("x")
         assert found == value, f"{SEES_THE_LAST_WRITE}. A lagging server gave {found!r} and not {value!r}."
 
 
@@ -643,16 +651,16 @@ def test_no_write_waits_for_a_replica_that_hangs(client, monkeypatch):
 @placed_fault
 def test_many_concurrent_operations_all_succeed(zookeeper, client):
     write_on(client, b"red", ALL)
-    send = client.zk.get_async
+    send = client.zk._call  # kazoo sends every request with this method
     waiting = []
 
-    def count_and_send(*args, **kwargs):
-        waiting[:] = [request for request in waiting if not request.ready()]
+    def count_and_send(request, reply):
+        waiting[:] = [earlier for earlier in waiting if not earlier.ready()]
         assert len(waiting) < 280, "A real client stalls at 280 concurrent requests, so they need a limit."
-        waiting.append(send(*args, **kwargs))
-        return waiting[-1]
+        waiting.append(reply)
+        return send(request, reply)
 
-    client.zk.get_async = count_and_send
+    client.zk._call = count_and_send
     zookeeper.slow(client.zk, 0.05)
 
     results = zookeeper.run(

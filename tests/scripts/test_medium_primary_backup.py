@@ -6,6 +6,8 @@ guarantee that is broken if the assertion fails.
 
 import os
 import random
+import runpy
+import time
 from contextlib import suppress
 from functools import partial
 from types import SimpleNamespace
@@ -476,6 +478,28 @@ def test_a_lost_connection_is_no_ack(zookeeper, primary, long_timeout, fault):
 
 
 @placed_fault
+def test_a_waiting_primary_does_not_flood_zookeeper(primary, monkeypatch):
+    monkeypatch.setattr(script, "ACK_TIMEOUT_S", 1)
+    exists = primary.zk.exists
+    durations_s = []
+
+    def look(*args, **kwargs):
+        began = time.monotonic()
+        stat = exists(*args, **kwargs)
+        durations_s.append(time.monotonic() - began)
+        return stat
+
+    primary.zk.exists = look
+
+    primary.master_synchronous_write(b"order")
+
+    busy_s = sum(durations_s)
+    assert busy_s < 0.9 * script.ACK_TIMEOUT_S, (
+        "A primary must wait for the ACK, and not ask without a pause."
+    )
+
+
+@placed_fault
 def test_an_ack_outlives_the_sessions_of_both_servers(zookeeper, primary, tmp_path, long_timeout):
     writing = eventlet.spawn(primary.master_synchronous_write, b"order")
     eventlet.sleep(2)
@@ -711,8 +735,10 @@ def test_a_successful_copy_exists_at_every_step_of_a_restart(
 @placed_fault
 def test_a_restarted_primary_reuses_no_job(zookeeper, primary, backup, long_timeout):
     earlier = primary.master_synchronous_write(b"order-1")
+    fresh = runpy.run_path(script.__file__)  # a restart also resets the global variables
+    restarted = fresh["Primary"](zookeeper.client("restarted"), primary.disk)
 
-    later = Primary(zookeeper.client("restarted"), primary.disk).master_synchronous_write(b"order-2")
+    later = restarted.master_synchronous_write(b"order-2")
 
     assert_succeeded(later, b"order-2", primary, backup)
     assert_succeeded(earlier, b"order-1", primary, backup)

@@ -25,6 +25,20 @@ WRONG_EDITS = {
     "the watch ends": (EASY, "self.updated.set()", "return False", "follows", "must reach the last"),
     "early ACK": (MEDIUM, FETCH, f"self.send_ack(job_id); {FETCH}", "both_disks", "must be on both disks"),
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", "late", "must be on neither disk"),
+    "any event is an ACK": (
+        MEDIUM,
+        "while not zk.retry",
+        "if not zk.retry",
+        "no_ack",
+        "without the backup's",
+    ),
+    "a global counter": (
+        MEDIUM,
+        "job_id = str(uuid.uuid4())",
+        'Primary.jobs = getattr(Primary, "jobs", 0) + 1; job_id = f"{Primary.jobs:010}"',
+        "reuses",
+        "must be on both disks",
+    ),
     "old jobs ignored": (
         MEDIUM,
         WATCH,

@@ -37,6 +37,18 @@ def test_an_object_with_an_existing_replica_cannot_be_created(zookeeper, existin
         client.create_object("x")
 
 
+def test_a_write_to_a_replica_returns_the_new_copy(zookeeper):
+    client = story(zookeeper).client
+    assert client.write_replica(hard.OBJECT_ID, 1, (7, b"a"), b"red") == ((7, b"a"), b"red", 1)
+
+
+def test_a_refusal_names_the_replicas_that_did_not_reply(zookeeper):
+    client = story(zookeeper).client
+    zookeeper.cut(client.zk)
+    with pytest.raises(hard.NoQuorum, match="replica 2 did not reply"):
+        client.quorum_read(hard.OBJECT_ID)
+
+
 def test_a_response_may_be_zero(zookeeper):
     client = story(zookeeper).client
     counters = client.ask_all(lambda i: client.read_replica(hard.OBJECT_ID, i).version[0], 3, hard.NoQuorum)
