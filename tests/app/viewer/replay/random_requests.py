@@ -39,6 +39,8 @@ def test_random_requests(zookeeper, seed):
     choose = random.Random(seed)
     observer = zookeeper.client("observer")
     zk = zookeeper.client()
+    zookeeper.slow(zk, 0.01)
+    zookeeper.heal(zk)  # the fixture sends a sync of its own
     contents = []
     for _ in range(40):
         paths = sorted(contents[-1]) if contents else []
