@@ -102,6 +102,19 @@ def _patch_pool(module: Any) -> None:
     module.traceback = SimpleNamespace(print_exc=_reporting(module.traceback.print_exc))
 
 
+def _patch_asyncio(module: Any) -> None:
+    """asyncio only logs the exception of a callback, or of a task whose result nobody has asked for."""
+    log = module.BaseEventLoop.default_exception_handler
+
+    def report_and_log(loop: Any, context: dict[str, Any]) -> None:
+        log(loop, context)
+        is_task = hasattr(context.get("future"), "get_coro")
+        if (is_task or "handle" in context) and not sys.is_finalizing():  # a report needs imports
+            report(context.get("exception"))
+
+    module.BaseEventLoop.default_exception_handler = report_and_log
+
+
 def _patch_multiprocessing(module: Any) -> None:
     bootstrap = module.BaseProcess._bootstrap
 
@@ -115,6 +128,7 @@ def _patch_multiprocessing(module: Any) -> None:
 PATCHES: dict[str, Callable[[Any], None]] = {
     "threading": lambda module: watch_threads(vars(module), report),
     "multiprocessing.process": _patch_multiprocessing,
+    "asyncio.base_events": _patch_asyncio,
     "eventlet.hubs.hub": _patch_hub,
     "eventlet.greenthread": lambda module: watch_green_threads(module, partial(_run, False), _forget),
     "eventlet.greenpool": _patch_pool,

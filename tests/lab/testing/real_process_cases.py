@@ -37,6 +37,8 @@ MISTAKES = {
     "green_watch": GREEN + WATCH,
     "listener": CONNECT + "zk.add_listener(mistake); zk.stop()",
     "callback": "import concurrent.futures as c; f = c.Future(); f.add_done_callback(mistake); f.cancel()",
+    "task": "import asyncio\nasync def task(): mistake()\n"
+    "async def main(): asyncio.create_task(task()); await asyncio.sleep(0.1)\nasyncio.run(main())",
     "child": "import multiprocessing; multiprocessing.get_context('fork').Process(target=mistake).start()",
 }
 REFUSED = {
