@@ -143,7 +143,8 @@ def _run(job: Job, upload: Path, folder: Path, chunk_size: int, after_call: Call
     def compute(kind: type[Map | Reduce], name: str, **arguments: Any) -> ByteSlice:
         out = folder / "results" / name
         call = kind(job=job.name, about=plan.about, out=out, most_inline=_MAX_INLINE_BYTES, **arguments)
-        return ByteSlice(file=out, **dict(perform(call)))
+        value = perform(call)
+        return ByteSlice(size=value.size, crc32=value.crc32, inline=value.inline, file=out)
 
     shutil.rmtree(folder, ignore_errors=True)
     array = folder / "array"
