@@ -105,6 +105,19 @@ class _Groups(LoadScopeScheduling):  # type: ignore[misc]  # pytest-xdist has no
     def _split_scope(self, nodeid: str) -> str:
         return group_of(nodeid, self.config)
 
+    def remove_node(self, node: Any) -> str | None:
+        """Return the test that has ended this process, and give only the tests after it to the others.
+
+        pytest-xdist would queue the finished groups again too, and then wait for ever for their results.
+        """
+        groups = self.assigned_work[node]
+        pending = [test for tests in groups.values() for test, is_done in tests.items() if not is_done]
+        self.assigned_work[node] = remaining = {}
+        for test in pending[1:]:
+            remaining.setdefault(self._split_scope(test), {})[test] = False
+        super().remove_node(node)
+        return pending[0] if pending else None
+
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> _Groups:
     """Return the group scheduler.
