@@ -135,6 +135,7 @@ expected: ready-dev   ## Regenerate the tests' expected output, the reference pa
 
 screenshots: ready-dev   ## Take the screenshots of the web UI in docs/screenshots (needs Chromium)
 	@$(PY) -m lab run -- $(PY) -m docs.generate.screenshots
+	@$(PY) -m lab run -- $(PY) -m docs.generate.screenshots --readme
 
 diagrams: ready-dev   ## Draw the diagrams in docs/diagrams from recorded runs (needs Chromium)
 	@$(PY) -m docs.generate.diagrams
