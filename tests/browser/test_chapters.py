@@ -21,10 +21,10 @@ def chapter(name, **arguments):
 
 @pytest.fixture
 def module(tmp_path, monkeypatch):
-    """The script of a course module "guests", which is the only one."""
-    monkeypatch.setattr(chapters, "lessons", lambda: {"guests": tmp_path})
+    """The script of a course module "visitors", which is the only one."""
+    monkeypatch.setattr(chapters, "lessons", lambda: {"visitors": tmp_path})
     (tmp_path / "questions.toml").touch()
-    return tmp_path / "demo_guests.py"
+    return tmp_path / "demo_visitors.py"
 
 
 @pytest.fixture
@@ -67,13 +67,13 @@ def test_every_question_that_a_chapter_names_exists():
     [
         ('"Guest lists: nobody is lost."', "Guest lists", "Nobody is lost."),
         ('"Show guest lists: nobody is lost."', "Guest lists", "Nobody is lost."),
-        ('"Nobody is lost."', "Guests", "Nobody is lost."),
-        ("CLAIM", "Guests", ""),
+        ('"Nobody is lost."', "Visitors", "Nobody is lost."),
+        ("CLAIM", "Visitors", ""),
     ],
 )
 def test_a_course_module_is_titled_by_its_claim(claim, title, summary, module):
     module.write_text(f"DEMO = Demo(claim={claim})", encoding="utf-8")
-    assert (chapter("guests").title, chapter("guests").settings["summary"]) == (title, summary)
+    assert (chapter("visitors").title, chapter("visitors").settings["summary"]) == (title, summary)
 
 
 def two_scenes(faults=()):
@@ -97,15 +97,18 @@ def test_a_pause_that_the_replay_does_not_have_fails_the_build():
 
 def test_a_course_module_without_patches_and_assignment_has_two_parts(module):
     module.touch()
-    assert [part.address for part in chapter("guests").parts] == ["guests-watch.html", "guests-predict.html"]
+    assert [part.address for part in chapter("visitors").parts] == [
+        "visitors-watch.html",
+        "visitors-predict.html",
+    ]
 
 
 def test_a_course_module_that_cannot_be_recorded_is_reported_and_left_out(module, monkeypatch, capsys):
     module.write_text("raise SystemExit('needs real servers')", encoding="utf-8")
     monkeypatch.chdir(module.parent)
-    assert steps.module_steps(chapter("guests")) == {}
+    assert steps.module_steps(chapter("visitors")) == {}
     assert "needs real servers" in capsys.readouterr().err
-    assert "guests" not in [found.id for found in chapters.chapters(recorded={})]
+    assert "visitors" not in [found.id for found in chapters.chapters(recorded={})]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "latin-1"])

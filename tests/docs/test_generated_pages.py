@@ -9,12 +9,16 @@ from tests.commands import ended, surroundings
 from tests.docs.examples import run_example
 from tests.expected_output import assert_same_text
 from tests.unit.jobs.local import run
+from tests.user_files import user_modules
 
 
 def test_the_command_reference_is_current(monkeypatch):
     monkeypatch.delenv("MINIKUBE_PROFILE", raising=False)  # it changes a default
     page = commands.PAGE.read_text(encoding="utf-8")
-    assert_same_text(page, commands.regenerated(page), "docs/reference/commands.md")
+    current = commands.regenerated(page)
+    for name in user_modules():  # an assignment of the user's own is among the choices
+        page, current = (text.replace(f", `{name}`", "") for text in (page, current))
+    assert_same_text(page, current, "docs/reference/commands.md")
 
 
 def test_the_command_reference_has_the_targets_that_make_help_prints():

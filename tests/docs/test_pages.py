@@ -12,6 +12,7 @@ from docs.generate import glossary_terms as words
 from docs.generate.diffs import PAGE, regenerated
 from tests.conftest import ROOT
 from tests.docs.pages import PAGES, anchors, blocks, commands, exists, links, links_with_anchors, named, prose
+from tests.user_files import without_user_files
 
 # In a code walkthrough, a link's text is an identifier: `publish`, `Register.read`.
 _NAME = re.compile(r"`(\w+(?:\.\w+)?)`")
@@ -147,7 +148,7 @@ def test_every_file_that_is_cited_exists():
     names = {path.name for path in files()}
     missing = [
         f"{path.relative_to(ROOT)}: {cited}"
-        for path in files()
+        for path in without_user_files(files())
         if path.name != "redirects.py"  # it lists the pages that have moved
         if not path.match("tests/released/*/course/*")  # these cite the files of their own release
         for text in [read(path)]

@@ -12,8 +12,9 @@ from homework.instructor.grade_export import similarity_lines
 from homework.instructor.submissions import Task
 from tests.commands import ROOT
 from tests.homework import ANSWERS, handed_in
+from tests.user_files import user_modules
 
-WITH_FUNCTIONS = [name for name in ASSIGNMENTS if name != "register"]
+WITH_FUNCTIONS = [name for name in ASSIGNMENTS if name not in {"register", *user_modules()}]
 PRACTICE = ("eventual", "quorum", "register")
 
 

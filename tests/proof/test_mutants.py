@@ -10,7 +10,10 @@ import pytest
 from proof.mutants import EXERCISES, TOP, apply, catalogue, copy_source_tree
 from proof.simulation import COURSE_WORKLOADS, WORKLOADS
 from tests.commands import python
+from tests.user_files import user_modules
 
+USER_MODULES = user_modules()
+MUTANTS = [mutant for mutant in catalogue() if mutant.world not in USER_MODULES]
 LEAST = {"quorum": 10, "pair": 12, "eventual": 6, "worker": 12, "causal": 12}
 MOST_LINES = 12  # removed plus added: one guard, not a new protocol
 
@@ -27,17 +30,16 @@ def signed(patch):
 
 
 def test_each_world_has_enough_mutants_and_all_exercises_are_mutants():
-    mutants = catalogue()
-    found = Counter(mutant.world for mutant in mutants)
+    found = Counter(mutant.world for mutant in MUTANTS)
     assert set(found) <= {*WORKLOADS, *COURSE_WORKLOADS}
     assert all(found[world] >= least for world, least in LEAST.items())
     exercises = set((TOP / "docs" / "exercises").rglob("*.patch"))
-    assert {mutant.patch for mutant in mutants if "exercises" in mutant.patch.parts} == exercises
+    assert {mutant.patch for mutant in MUTANTS if "exercises" in mutant.patch.parts} == exercises
     assert len(EXERCISES) == len(exercises)
-    assert len({(mutant.world, mutant.name) for mutant in mutants}) == len(mutants)
+    assert len({(mutant.world, mutant.name) for mutant in MUTANTS}) == len(MUTANTS)
 
 
-@pytest.mark.parametrize("mutant", catalogue(), ids=lambda mutant: f"{mutant.world}/{mutant.name}")
+@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: f"{mutant.world}/{mutant.name}")
 def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, as_it_is, tmp_path):
     assert re.fullmatch(r"[A-Z]((?!\. ).)*\.", mutant.sentence), (
         f"begin {mutant.patch} with `# ` and one sentence that states the guarantee that it breaks"
@@ -53,7 +55,7 @@ def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, as_
 def test_no_mutant_uses_an_undefined_name(as_it_is, tmp_path):
     """A NameError would be a crash, which does not show that the checker detects the mutant."""
     pytest.importorskip("ruff", reason="ruff, of requirements-dev.txt, knows the names")
-    for mutant in catalogue():
+    for mutant in MUTANTS:
         patched(mutant, as_it_is, tmp_path / mutant.world / mutant.name)
     rules = "F821,F822,F823"
     found = python("-m", "ruff", "check", "--isolated", "--no-cache", "--select", rules, tmp_path)

@@ -32,7 +32,7 @@ STATUS_ELSEWHERE = {"matrix": 3, "bench": 3, "chaos": 2}
         ("bench --svg /no/such/folder/x.svg", "/no/such/folder/x.svg"),
         ("bench --into /dev/null", "/dev/null"),
         ("bench --servers 9", "--servers"),
-        ("simulate --workload gossip", "'gossip'"),
+        ("simulate --workload no_such", "'no_such'"),
         ("simulate --seconds 0", "--seconds"),
         ("simulate --faults all", "'all'"),
         ("simulate --seed 2 --clients 0", "--clients"),
