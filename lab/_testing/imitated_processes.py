@@ -6,8 +6,9 @@ import sys
 import traceback
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
+from types import CodeType
 from typing import Any
 
 import eventlet
@@ -22,6 +23,11 @@ from lab._testing.processes import Process
 
 # After SIGCONT, the program and kazoo's threads race. A seed chooses one of these delays for the program.
 _WAKING_DELAYS_S = (0, 0, 0.001, 0.01)
+
+
+@cache  # a test often starts several copies of a script
+def _compiled(source: bytes, script: Path) -> CodeType:
+    return compile(source, script, "exec", dont_inherit=True)
 
 
 class ImitatedProcess(Process):
@@ -80,7 +86,7 @@ class ImitatedProcess(Process):
             self._threads.main = eventlet.spawn(self._run, call)
 
     def _run_script(self, script: Path) -> None:
-        code = compile(script.read_bytes(), script, "exec", dont_inherit=True)
+        code = _compiled(script.read_bytes(), script)
         exec(code, self._interpreter.globals)  # runpy would change sys.modules for all processes
 
     def _run(self, program: Callable[[], Any]) -> None:
