@@ -300,6 +300,23 @@ def test_a_disconnected_worker_keeps_its_own_copy(zookeeper, zk):
 
 
 @placed_fault
+def test_a_worker_finds_a_znode_that_returns_at_any_of_its_steps(zookeeper, zk):
+    steps = Steps()
+    worker = Worker(steps.follow(zookeeper.client("worker")))
+
+    def create_again():
+        Master(zk).master_push_update({"mappers": number})
+        worker.zk.sync(CONFIG_PATH)
+
+    for number in steps.each(create_again):
+        zk.delete(CONFIG_PATH)
+        eventlet.sleep(3)
+
+        if zk.exists(CONFIG_PATH):
+            assert_converges(worker, {"mappers": number}, f"the znode returned {steps.place}")
+
+
+@placed_fault
 def test_a_master_does_not_overwrite_data_that_it_cannot_read(zk):
     for invalid in (b'{"chunk_size": 1024,}', b"[]"):
         zk.set(CONFIG_PATH, invalid)

@@ -482,6 +482,20 @@ def test_a_value_is_on_w_replicas_at_the_answer(zookeeper, client, operation):
 
 
 @placed_fault
+def test_a_write_back_keeps_the_version(client):
+    client.write_replica("x", 1, (7, b"a"), b"pink")
+
+    read_on(client, FIRST)
+
+    copies = [client.read_replica("x", i) for i in FIRST]
+    versions = {tuple(copy.version) for copy in copies if copy.value == b"pink"}
+    assert versions <= {(7, b"a")}, (
+        "A read must not give a value a new version, with which it could overwrite a later write. "
+        f"pink had the version (7, b'a') in /objects/x/replica_1, and now has {versions}."
+    )
+
+
+@placed_fault
 def test_a_read_orders_writes_with_the_same_counter_as_the_replicas_do(client):
     for counter, overlap in enumerate(ALL[: N - W + 1], 1):
         set_alive(client, ALL)
