@@ -5,9 +5,14 @@ To write a job, see :class:`app.jobs.job.Job`. To try it without a cluster, use 
 
 import importlib
 import pkgutil
+from typing import TYPE_CHECKING
 
-from app.jobs._local_run import LocalRun as LocalRun, run_locally as run_locally
 from app.jobs.job import Job
+
+if TYPE_CHECKING:
+    from app.jobs._local_run import LocalRun, run_locally
+
+__all__ = ["DEFAULT", "Job", "LocalRun", "find", "names", "run_locally"]
 
 # The modules of this package that are not jobs.
 _NOT_JOBS = {
@@ -43,3 +48,14 @@ def find(name: str) -> Job:
     job: Job = importlib.import_module(f"{__name__}.{name}").JOB
     type(job).name = name  # the class may be defined in another module
     return job
+
+
+def __getattr__(name: str) -> object:
+    """Load the local runner on first use, because the calls that it makes import this package."""
+    if name not in ("LocalRun", "run_locally"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(importlib.import_module(f"{__name__}._local_run"), name)
+
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *__all__})

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from operator import itemgetter
 from typing import Any
 
-from app.trace.format import _RUN_ENDED, DEMO, OUTSIDE, Event, Trace
+from app.trace.format import DEMO, OUTSIDE, RUN_ENDED, Event, Trace
 from app.trace.observed_znodes import ObservedZnodes, confirmed_writes
 from app.trace.tracer import ClientNames, RawTrace, Tracer
 from app.trace.watch_causes import WatchCauses
@@ -119,7 +119,7 @@ class _Assembler:
         for request in self._requests:
             if not request.has_ended:
                 event = {"kind": "no_reply", "at_ns": self._at_ns, "request": request.event["request"]}
-                self._emit(event | _attribution(request.event) | {"reason": _RUN_ENDED})
+                self._emit(event | _attribution(request.event) | {"reason": RUN_ENDED})
         self._watches.attribute()
         return self._events
 

@@ -24,7 +24,7 @@ DEMO = "demo"
 OUTSIDE = "/.."
 
 # The reason of a ``no_reply`` event whose request was still under way at the end.
-_RUN_ENDED = "the run ended first"
+RUN_ENDED = "the run ended first"
 _EVENTS_AT_ONCE = 100
 _ROOM_FOR_ENDING = 1000
 

@@ -16,7 +16,7 @@ from app._old_names import OldNames
 from app._project.folders import TOP
 from lab.master_proxy import Forwarder
 from lab.up import MasterWatcher
-from lab.workers import FULL_CLUSTER, _upload_settings
+from lab.workers import MIN_CLUSTER
 from proof.bench.cluster import BenchmarkCluster
 from proof.common import chromium as browser
 from tests.app.classroom.live.test_lesson import SEEN
@@ -123,7 +123,7 @@ def main() -> int:
         print(browser.REMEDY, file=sys.stderr)
         return 2
     FOLDER.mkdir(parents=True, exist_ok=True)
-    os.environ.update(_upload_settings(FULL_CLUSTER))
+    os.environ.setdefault("MIN_NODES", str(MIN_CLUSTER))  # as in make lab
     capture = _capture_dead_pod if "--readme" in sys.argv else take_screenshots
     with BenchmarkCluster.started(hosts, classroom=True) as cluster, Forwarder(0) as forwarder:
         leadership = MasterWatcher(hosts, lambda pod: forwarder.point_to(cluster.workers.port_of(pod)))

@@ -3,7 +3,7 @@
 import posixpath
 
 from app.trace import FAULTS
-from app.trace.format import _RUN_ENDED, Event
+from app.trace.format import RUN_ENDED, Event
 from app.viewer.replay._znode_choice import named_in, with_own_lane
 from app.viewer.replay._znode_tree import ZnodeTree
 from app.viewer.replay.base_view import Call, Caption, Material, View
@@ -255,7 +255,7 @@ class GeneralView(View):
             super()._ended(event)
 
     def _unanswered(self, event: Event, exchange: Exchange, request: Message) -> None:
-        if event.get("reason") != _RUN_ENDED:  # otherwise nothing was lost
+        if event.get("reason") != RUN_ENDED:  # otherwise nothing was lost
             super()._unanswered(event, exchange, request)
         self._show_doubt(exchange)
 
