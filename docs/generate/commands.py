@@ -89,8 +89,21 @@ def _demo_rows(parser: argparse.ArgumentParser) -> list[str]:
     return rows
 
 
-def _section(name: str, *subcommand: str) -> str:
+def _without_repeats(rows: list[str], title: str, first_section: dict[str, str]) -> list[str]:
+    """Replace the rows that an earlier section has with a link to it. Add the others to ``first_section``."""
+    by_section: dict[str, list[str]] = {}
+    for row in rows:
+        by_section.setdefault(first_section.setdefault(row, title), []).append(row)
+    result = by_section.pop(title, [])
+    for section, repeated in by_section.items():
+        names = ", ".join(row.removeprefix("| ").partition(" | ")[0] for row in repeated)
+        result.append(f"| {names} | As for [{section}](#{section.replace(' ', '-')}). |")
+    return result
+
+
+def _section(first_section: dict[str, str], name: str, *subcommand: str) -> str:
     """Return the description, the usage line and the table of options of one command."""
+    title = " ".join([name, *subcommand])
     parser, _ = module_parser("lab", [name, *subcommand])
     documented = sorted(_documented(parser), key=lambda action: bool(action.option_strings))
     rows = [_row(action) for action in documented]
@@ -106,11 +119,11 @@ def _section(name: str, *subcommand: str) -> str:
     else:
         usage = f"python -m lab {name} {arguments}".strip()
     paragraphs = [
-        f"### {' '.join([name, *subcommand])}",
+        f"### {title}",
         _sentence(parser.description or ""),
         f"Usage: `{usage}`",
-        _table("argument | meaning", rows),
-        _sentence(parser.epilog or ""),
+        _table("argument | meaning", _without_repeats(rows, title, first_section)),
+        "Name the tours as for [demo](#demo)." if name == "tour" else _sentence(parser.epilog or ""),
     ]
     return "\n\n".join(filter(None, paragraphs))
 
@@ -143,11 +156,12 @@ def regenerated(page: str) -> str:
         "## Options of each command",
         "The verification tools and the benchmarks list their options with `OPTIONS=--help`.",
     ]
+    first_section: dict[str, str] = {}
     for name in (*with_target, *without_target):
         if name not in _SAME_OPTIONS:
-            parts.append(_section(name))
+            parts.append(_section(first_section, name))
         if name == "homework":
-            parts += [_section(name, subcommand) for subcommand in _HOMEWORK_SUBCOMMANDS]
+            parts += [_section(first_section, name, subcommand) for subcommand in _HOMEWORK_SUBCOMMANDS]
     return page.partition(MARKER)[0] + MARKER + "\n" + "\n\n".join(parts) + "\n"
 
 

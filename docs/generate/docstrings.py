@@ -4,7 +4,7 @@ import ast
 import inspect
 import re
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Any
 
 _SECTION = re.compile(r"^(Args|Attributes|Returns|Yields|Raises|Example):\n((?: {4}.*\n|\n)+)", re.MULTILINE)
@@ -121,12 +121,13 @@ def _first_paragraph(node: ast.FunctionDef | ast.ClassDef) -> str:
     return " ".join(markdown(ast.get_docstring(node) or "").partition("\n\n")[0].split())
 
 
-def summarize(code: Any) -> str:
-    """Return the first paragraph of a docstring, and for a class its fields and methods."""
+def summarize(code: Any, left_out: Container[str] = ()) -> str:
+    """Return the first paragraph of a docstring, and a class's fields and methods except ``left_out``."""
     node = _definition(code)
     if isinstance(node, ast.FunctionDef):
         return f"`{_short_call(node.name, node)}`: {_first_paragraph(node)}"
-    methods = [f"- `{_short_call(one.name, one)}`: {_first_paragraph(one)}" for one in _methods(code)]
+    listed = [one for one in _methods(code) if one.name not in left_out]
+    methods = [f"- `{_short_call(one.name, one)}`: {_first_paragraph(one)}" for one in listed]
     names = [ast.unparse(member.target) for member in node.body if isinstance(member, ast.AnnAssign)]
     fields = ", ".join(f"`{name}`" for name in names if not name.startswith("_"))
     return "\n\n".join(

@@ -31,10 +31,15 @@ _INTRODUCTION = """\
 This page lists the names that you use when you write a MapReduce job or a course module. Their docstrings
 describe every argument: follow the link to the source, or call `help()`. Every public name of 14.0 or a later
 release keeps working, whether or not it is listed here. A name or a module that begins with an underscore
-is internal, and may change.
-[Start a term project](../guides/term-project.md) describes the pytest fixture."""
+is internal, and may change."""
 # An author fills in the fields of this class, so the page shows its whole docstring.
 _IN_FULL = (Assignment,)
+# The harness calls these methods itself, so the author of a demo does not need them.
+_LEFT_OUT = {
+    Stage: ("collect_pod_traces", "close"),
+    Participant: ("lost", "returned", "close"),
+    Story: ("begin_tour", "begin", "continue_at", "next_act", "pause", "progress_line", "note", "verdict"),
+}
 # The title of each section, its introduction and its contents.
 _SECTIONS: list[tuple[str, str, list[Any]]] = [
     (
@@ -68,7 +73,7 @@ _SECTIONS: list[tuple[str, str, list[Any]]] = [
 def _entry(code: Any) -> str:
     source = Path(inspect.getfile(inspect.unwrap(code))).resolve().relative_to(TOP).as_posix()
     origin = f"`from {code.__module__} import {code.__name__}` ([source](../../{source}))"
-    text = describe(code) if code in _IN_FULL else summarize(code)
+    text = describe(code) if code in _IN_FULL else summarize(code, _LEFT_OUT.get(code, ()))
     return f"### `{code.__name__}`\n\n{origin}\n\n{text}"
 
 
