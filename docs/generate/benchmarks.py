@@ -1,7 +1,8 @@
 """This module copies the results of ``make bench`` into the tables of docs/reference/benchmarks.md.
 
-Run it as ``python -m docs.generate.benchmarks``, after a complete run on an idle machine. The causal
-store, the scripts and the fixture have their own tables, which a run of only that section refreshes too.
+Run it as ``python -m docs.generate.benchmarks``, after a complete run on an idle machine. The scripts
+and the fixture have their own tables, which a run of only that section refreshes too. The page has only the
+figures by which a user would choose or size the product.
 """
 
 import json
@@ -11,11 +12,18 @@ from typing import Any
 
 from app._project.folders import TOP
 from proof.bench.results import label
-from proof.bench.sampling import TRACE_OFF_TARGET, TRACE_ON_TARGET
 
 PAGE, REPORT = TOP / "docs" / "reference" / "benchmarks.md", TOP / "bench-results" / "bench.json"
-# The parts of the report that hold single measurements, and the prefix of their rows.
-_PREFIXES = {"worker": "", "replay": "replay: ", "scenarios": "`make play`, "}
+# The page shows the workers' measurements whose names begin with these words.
+_WORKER_FIGURES = (
+    "1 MP image: upload",
+    "75 MP image",
+    "30 photos",
+    "time per task",
+    "idle: CPU",
+    "failover time",
+    "SIGKILL to",
+)
 _HEADINGS = "Measurement | Result | Target"
 _UNITS = {"x": "times"}
 
@@ -23,11 +31,6 @@ _UNITS = {"x": "times"}
 def _table(report: Mapping[str, Any]) -> str:
     """Return the page's main table for a JSON report, or "" if the report has no result for it."""
     return _markdown(_rows(report), report["machine"])
-
-
-def _causal_table(report: Mapping[str, Any]) -> str:
-    """Return the table of the causal store, or "" if the report lacks that section."""
-    return _markdown(_measurement_rows(report.get("causal", ())), report["machine"])
 
 
 def _scripts_table(report: Mapping[str, Any]) -> str:
@@ -65,25 +68,13 @@ def _rows(report: Mapping[str, Any]) -> Iterator[tuple[str, str, str]]:
     for row in report["rows"]:
         what = f"{label(row['operation'])} ({row['ours_ms']:.1f} ms), relative to its baseline"
         yield what, _result(row["ratio"], "x", over=row["over"]), _amount(row["target"], "x")
-    for part, prefix in _PREFIXES.items():
-        yield from _measurement_rows(report[part], prefix)
-    for cost in report["trace"]:
-        for state, target in (("off", TRACE_OFF_TARGET), ("on", TRACE_ON_TARGET)):
-            result = _result(cost[state]["median"], "x", over=cost[state]["verdict"] == "over")
-            yield f"tour `{cost['demo']}`: CPU time with recording {state}", result, _amount(target, "x")
-    for growth in report["growth"]:
-        first = growth["series"][0]
-        loads = [point["load"] for point in first["points"]]
-        what = f"{growth['value']} by {growth['load']}, {min(loads):,} to {max(loads):,}"
-        yield f"{label(first['of'])}: {what}", f"exponent {first['exponent']:.2f}", ""
+    yield from _measurement_rows(one for one in report["worker"] if one["what"].startswith(_WORKER_FIGURES))
 
 
-def _measurement_rows(
-    figures: Iterable[Mapping[str, Any]], prefix: str = ""
-) -> Iterator[tuple[str, str, str]]:
+def _measurement_rows(figures: Iterable[Mapping[str, Any]]) -> Iterator[tuple[str, str, str]]:
     for figure in figures:
         result = _result(figure["value"], figure["unit"], over=figure["over"])
-        yield prefix + figure["what"], result, _amount(figure["target"], figure["unit"])
+        yield figure["what"], result, _amount(figure["target"], figure["unit"])
 
 
 def _result(value: float, unit: str, *, over: bool) -> str:
@@ -95,14 +86,14 @@ def _amount(value: float, unit: str) -> str:
 
 
 def _fills_main_table(report: Mapping[str, Any]) -> bool:
-    return all(report[part] for part in ("rows", "trace", "growth", *_PREFIXES))
+    """Return whether the report is that of a whole run. A partial run can lack some rows of the workers."""
+    return all(report[part] for part in ("rows", "trace", "growth", "worker", "replay", "scenarios"))
 
 
 def _with_tables(page: str, report: Mapping[str, Any]) -> str:
     """Return the page with each table replaced for which the report has results of every kind."""
     tables = {
         "bench.json": _table(report) if _fills_main_table(report) else "",
-        "bench.json: causal": _causal_table(report),
         "bench.json: scripts": _scripts_table(report),
         "bench.json: fixture": _fixture_table(report),
     }

@@ -3,7 +3,12 @@
 Absolute times say more about the machine than about the program. Every operation is therefore timed
 together with its baseline (``floor`` in the code and in JSON): the same calls made directly, with the
 same sessions and handler, in alternating samples. The naive version is timed in the same way. The ratio to
-the baseline is the cost of the protocol itself.
+the baseline is the cost of the protocol itself. In the JSON report, the baseline is ``floor_ms``, the correct
+version ``ours_ms``, and the naive version ``notes_ms``. The baseline of a small upload is that of a
+primary-backup write, plus writing the upload to both disks and the shared volume.
+
+An exponent comes from a power law that is fitted to the results for several loads. With an exponent of 1,
+twice the load takes twice as long. With an exponent of 0, the load has no effect.
 
 protocols       each operation and its baseline
 causal          the causal store: local operations, and costs that do not grow

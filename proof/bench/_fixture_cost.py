@@ -1,4 +1,15 @@
-"""This module measures the pytest fixture ``zookeeper``, by running the tests in ``_fixture_workloads``."""
+"""This module measures the pytest fixture ``zookeeper``, by running the tests in ``_fixture_workloads``.
+
+- Election: three processes use kazoo's ``Election``. The test crashes the leader, and waits for the next one.
+  The whole ``pytest`` command is timed, so the run on Java includes the start of one server and a session
+  timeout of 4 s. The two commands run in turn, three times each.
+- Real processes: the same command runs with and without ``--zookeeper-processes real``, five times each, on
+  servers that are already running. The result compares the means.
+- Requests: each process sets its own znode in a loop, on simulated servers. The CPU time is measured once all
+  processes have started, and is divided by the number of sets. The result is the median of three seeds.
+- Memory: the resident memory of pytest and of the fixture's two processes is added up at the end of each
+  seed.
+"""
 
 import json
 import os

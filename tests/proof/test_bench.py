@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from docs.generate.benchmarks import PAGE, _causal_table, _fixture_table, _scripts_table, _table, _with_tables
+from docs.generate.benchmarks import PAGE, _fixture_table, _scripts_table, _table, _with_tables
 from lab.zookeeper import java_install
 from proof.bench import SECTIONS
 from proof.bench.results import label
@@ -138,11 +138,11 @@ def test_the_fixture_is_measured_in_ratios(results):
     assert all(ratio["value"] > 0 and ratio["unit"] == "x" for ratio in ratios)
 
 
-def test_the_table_for_the_docs_has_a_row_for_every_result(results, first_run):
-    kinds = (_table, _causal_table, _scripts_table, _fixture_table)
-    tables = [table({**first_run[0], **results}).splitlines() for table in kinds]
-    rows = [line for table in tables for line in table[1:] if line.startswith("| ")]
-    assert len(rows) == sum(map(len, results.values())) + len(results["trace"])  # recording off and on
+def test_the_table_for_the_docs_has_the_protocols_and_the_workers_but_not_the_tools(results, first_run):
+    table = _table({**first_run[0], **results})
+    assert table.count("relative to its baseline") == len(ROWS)
+    assert "| failover time after SIGKILL |" in table
+    assert "replay" not in table
 
 
 def test_a_partial_run_leaves_the_main_table_of_the_docs_alone(results, first_run):
