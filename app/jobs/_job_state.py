@@ -5,10 +5,12 @@ default arguments, and the contents of all these. A copy of the job would not do
 its class and module, and a correct job may hold something that cannot be copied, such as a lock.
 """
 
+import sys
 from collections import deque
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
+from io import IOBase
 from itertools import chain
 from operator import is_
 from random import Random
@@ -177,9 +179,15 @@ def take_snapshot(job: Job) -> Snapshot:
             snapshot.places.append(place)
             pending.extend(place.contents())
             pending.append((name, value.__bases__ if isinstance(value, type) else type(value)))
-        elif isinstance(value, Iterator | Random) or hasattr(type(value), "hexdigest"):
+        elif _changes_invisibly(value):
             snapshot.opaque.append(name)
     return snapshot
+
+
+def _changes_invisibly(value: object) -> bool:
+    if isinstance(value, IOBase):  # no result depends on a stream that is only written, such as stderr
+        return value not in (sys.stdout, sys.stderr) and not value.closed and value.readable()
+    return isinstance(value, Iterator | Random) or hasattr(type(value), "hexdigest")
 
 
 def _place_of(name: str, value: object, modules: Collection[str]) -> _Place | None:

@@ -41,7 +41,7 @@ class LocalRun:
 def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: int = 16) -> LocalRun:
     """Run a job as the workers do, but in this process. The job's exceptions propagate.
 
-    A job that changes its own variables is run twice more, to check that no result depends on them.
+    A job that changes its own variables is run again, to check that no result depends on them.
 
     Args:
         job: The ``JOB`` of a job's module.
@@ -62,9 +62,9 @@ def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: in
         except OSError:
             shutil.copyfile(source, upload)
         done = _run_and_check_state(job, partial(_run, job, upload, Path(temporary, "run"), chunk_size))
-        if (array := done.out.with_name("array")).exists():
-            array.replace(folder / array.name)
-        return replace(done, out=done.out.replace(folder / done.out.name))
+        for file in list(filter(Path.is_file, done.out.parent.iterdir())):
+            file.replace(folder / file.name)
+        return replace(done, out=folder / done.out.name)
 
 
 def _run_and_check_state(job: Job, run: Callable[[Callable[[], None]], LocalRun]) -> LocalRun:
@@ -89,25 +89,36 @@ def _run_and_check_state(job: Job, run: Callable[[Callable[[], None]], LocalRun]
                 f"the job keeps state in {', '.join(changed[:_MAX_NAMED_VARIABLES])}, but any call may run "
                 "in another process: pass data only in `about` and in the results"
             )
-            _repeat(partial(run, lambda: None), expected, advice)  # one process serves a second upload
-            initial.restore()
-            _repeat(partial(run, initial.restore), expected, advice)  # each call gets a new process
+            in_one_process = partial(run, lambda: None)
+            differing = _repeat(in_one_process, expected, advice)  # as for a second upload
+            if not differing:
+                initial.restore()
+                differing = _repeat(
+                    partial(run, initial.restore), expected, advice
+                )  # a process for each call
+            if differing and not initial.opaque:
+                # What differs in an exact repetition too has another cause, such as a time in the output.
+                initial.restore()
+                unsteady = _repeat(in_one_process, expected, advice)
+                differing = [method for method in differing if method not in unsteady]
+            if differing:
+                raise ContractError(
+                    f"{differing[0]}() gave different results for the same arguments; {advice}"
+                )
             final = used
     finally:
         final.restore()
     return done
 
 
-def _repeat(run: Callable[[], LocalRun], expected: dict[str, object], advice: str) -> None:
-    """Run the job again, and raise ContractError if a method has another outcome."""
+def _repeat(run: Callable[[], LocalRun], expected: dict[str, object], advice: str) -> list[str]:
+    """Run the job again, and return the methods that have another outcome."""
     try:
         found = _outcomes(run())
     except Exception as error:
         error.add_note(advice)
         raise
-    for method, outcome in expected.items():
-        if found[method] != outcome:
-            raise ContractError(f"{method}() gave different results for the same arguments; {advice}")
+    return [method for method, outcome in expected.items() if found[method] != outcome]
 
 
 def _outcomes(done: LocalRun) -> dict[str, object]:

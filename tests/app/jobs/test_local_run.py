@@ -53,6 +53,23 @@ def test_only_the_array_and_the_output_remain(tmp_path):
     assert sorted(file.name for file in (tmp_path / "run").iterdir()) == ["array", "out.txt"]
 
 
+@pytest.mark.parametrize("use", ["self.cache = 1", "print('done', file=self.stderr)"])
+def test_harmless_state_is_not_blamed_for_an_output_that_varies(use, tmp_path):
+    body = f"""
+    from os import urandom
+    from sys import stderr
+    def finish(self, given, results, about, out):
+        {use}
+        out.write_text(self.urandom(8).hex())"""
+    assert len(local_output(Row("varies", body, "").load(tmp_path), tmp_path)) == 16
+
+
+def test_a_file_beside_the_output_is_kept(tmp_path):
+    body = "    def finish(self, given, results, about, out): out.touch(); out.with_suffix('.log').touch()"
+    local_output(Row("logs", body, "").load(tmp_path), tmp_path)
+    assert (tmp_path / "run" / "out.log").is_file()
+
+
 def test_a_missing_input_is_named(tmp_path):
     with pytest.raises(FileNotFoundError, match=r"absent\.txt"):
         run_locally(RIGHT["plain"].load(tmp_path), tmp_path / "absent.txt", tmp_path)
