@@ -6,13 +6,14 @@ its class and module, and a correct job may hold something that cannot be copied
 """
 
 import sys
-from collections import deque
+from collections import UserDict, UserList, deque
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from io import IOBase
 from itertools import chain
 from operator import is_
+from queue import Queue
 from random import Random
 from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any
@@ -205,5 +206,7 @@ def _place_of(name: str, value: object, modules: Collection[str]) -> _Place | No
     if isinstance(value, type | ModuleType):
         module = value.__module__ if isinstance(value, type) else value.__name__
         return _Attributes(f"{value.__name__}.", value) if is_own(module) else None
-    has_own_attributes = isinstance(value, SimpleNamespace) or is_own(type(value).__module__)
+    has_own_attributes = isinstance(value, SimpleNamespace | Queue | UserDict | UserList) or is_own(
+        type(value).__module__
+    )
     return _Attributes(f"{name}.", value) if has_own_attributes else None

@@ -64,6 +64,15 @@ def test_harmless_state_is_not_blamed_for_an_output_that_varies(use, tmp_path):
     assert len(local_output(Row("varies", body, "").load(tmp_path), tmp_path)) == 16
 
 
+def test_state_in_a_queue_is_found(tmp_path):
+    body = """
+    import queue
+    waiting = queue.Queue()
+    def map(self, *_): return self.waiting.put(1) or b''
+    def reduce(self, *_): return b'%d' % sum(self.waiting.get() for _ in range(self.waiting.qsize()))"""
+    assert ".waiting" in str(Row("queues", body, "").local_error(tmp_path))
+
+
 def test_a_file_beside_the_output_is_kept(tmp_path):
     body = "    def finish(self, given, results, about, out): out.touch(); out.with_suffix('.log').touch()"
     local_output(Row("logs", body, "").load(tmp_path), tmp_path)
