@@ -8,6 +8,7 @@ import fcntl
 import multiprocessing
 import multiprocessing.pool
 import os
+import pickle
 import select
 import selectors
 import signal
@@ -94,6 +95,13 @@ def test_closing_the_output_waits_for_its_reader():
         time.sleep(0.5)
         go()
     assert output.result() == b""
+
+
+def test_two_pickles_arrive_together():
+    with subprocess.Popen(["cat"], stdin=PIPE, stdout=PIPE) as cat:
+        cat.stdin.write(pickle.dumps(1) + pickle.dumps(2))
+        cat.stdin.flush()
+        assert [pickle.load(cat.stdout), pickle.load(cat.stdout)] == [1, 2]
 
 
 def test_a_watch_fires_during_a_command(zookeeper):
