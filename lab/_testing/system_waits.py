@@ -20,12 +20,15 @@ from typing import Any, Self
 import eventlet
 from eventlet import hubs, patcher
 
+from lab._testing.process_threads import owner_of
+
 Call = Callable[..., Any]
 Sleep = Callable[[float], None]
 
 _SELECT = patcher.original("select")
 _SHORTEST_PAUSE_S = 0.001
 _LONGEST_PAUSE_S = 0.01
+_CLOSING_S = 1
 _RECURSIVE = 0  # the kind of a multiprocessing.RLock
 
 
@@ -112,6 +115,33 @@ def open_descriptor(original: Call, path: Any, *arguments: Any, **keywords: Any)
     if isinstance(outcome, Exception):
         raise outcome
     return outcome
+
+
+class ReadLock:
+    """The lock of a pipe's buffer. It becomes free when the imitated process of its reader ends."""
+
+    _reader: Any = None
+
+    def __enter__(self) -> None:
+        if not self._is_free():
+            until(self._is_free)
+        self._reader = eventlet.getcurrent()
+
+    def __exit__(self, *_: object) -> None:
+        self._reader = None
+
+    def close_when_free(self, close: Call) -> None:
+        """Call ``close`` after the current read. The caller waits briefly, as that read may depend on it."""
+        if until(self._is_free, _CLOSING_S):
+            close()
+        else:
+            eventlet.spawn_n(self.close_when_free, close)
+
+    def _is_free(self) -> bool:
+        if self._reader is None:
+            return True
+        process = owner_of(self._reader)
+        return process is not None and process.has_ended
 
 
 class Poller:

@@ -30,6 +30,23 @@ def test_bytes_reach_a_command_without_a_flush_as_in_16_0():
         cat.stdin.write(b"a")
         assert cat.stdout.read(1) == b"a"
 
+def test_a_crashed_reader_frees_its_pipe(zookeeper):
+    with subprocess.Popen(["cat"], stdin=PIPE, stdout=PIPE) as cat:
+        reader = zookeeper.start(lambda: cat.stdout.read())
+        time.sleep(0.1)
+        reader.crash()
+        cat.stdin.write(b"a")
+        assert cat.stdout.read(1) == b"a"
+    assert cat.stdout.closed
+
+def test_output_can_be_closed_during_an_endless_read_as_in_16_0():
+    with ThreadPoolExecutor() as pool, subprocess.Popen(["cat"], stdin=PIPE, stdout=PIPE) as cat:
+        output = pool.submit(cat.stdout.read)
+        cat.stdin.write(b"a")
+        time.sleep(0.1)
+    time.sleep(0.1)
+    assert (output.result(), cat.stdout.closed) == (b"a", True)
+
 def test_pipes_work_after_monkey_patch():
     eventlet.monkey_patch()
     test_a_thread_reads_while_another_fills_the_pipe()
