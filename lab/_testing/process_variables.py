@@ -9,19 +9,21 @@ from lab._testing.process_threads import OwnValues
 
 # Python's audit events before a child inherits the variables of the C library, which all processes share.
 _NEW_CHILD = frozenset(("subprocess.Popen", "os.system", "os.fork", "_posixsubprocess.fork_exec"))
+# A test may replace os.environ with a dictionary, which all processes then share.
+_MAPPINGS = [os.environ, os.environb] if os.supports_bytes_environ else [os.environ]
 
 
 def copy_variables(values: OwnValues, can_have_children: bool) -> None:
     """Add a copy of the caller's variables to the ``values`` of a process that has not begun to run."""
     variables = dict(_current_variables())
-    for name in vars(os).keys() & {"environ", "environb"}:
-        values.add(vars(getattr(os, name)), "_data", variables)
+    for mapping in _MAPPINGS:
+        values.add(vars(mapping), "_data", variables)
     if can_have_children:
         _all_environments().append(variables)
 
 
 def _current_variables() -> Any:
-    return vars(os.environ)["_data"]
+    return vars(_MAPPINGS[0])["_data"]
 
 
 @cache

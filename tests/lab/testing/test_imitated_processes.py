@@ -59,6 +59,14 @@ def test_a_process_keeps_the_variables_of_its_start(zookeeper, monkeypatch):
     assert [process.output for process in processes] == ["a\n", "b\n", "c\n"]
 
 
+def test_a_process_sees_a_dictionary_that_replaces_the_variables(zookeeper, monkeypatch):
+    monkeypatch.setattr(os, "environ", {**os.environ, "POD_NAME": "a"})
+
+    process = zookeeper.start(lambda: print(os.environ["POD_NAME"]))
+
+    assert (process.wait(), process.output) == (0, "a\n")
+
+
 def test_a_negative_sleep_is_an_error(zookeeper):
     with pytest.raises(ValueError, match="non-negative"):
         time.sleep(-0.1)
