@@ -11,7 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 # These names keep their meaning when eventlet or the simulation patches the modules.
-from os import close, waitpid
+from os import close, getpid, waitpid
 from pathlib import Path
 from select import select
 from time import sleep
@@ -36,7 +36,7 @@ def supervise(run: Callable[[], NoReturn], folder: Path, pytest_pid: int) -> int
     with warnings.catch_warnings(action="ignore"):  # eventlet warns, but our event loops can fork
         child = os.fork()
     if child == 0:
-        os.setpgid(0, 0)
+        _lead_group()
         signal.signal(signal.SIGTERM, handler)
         run()
     close(alive)
@@ -54,6 +54,21 @@ def supervise(run: Callable[[], NoReturn], folder: Path, pytest_pid: int) -> int
     _end_group(child)
     signal.signal(signal.SIGTERM, handler)
     return None if terminations else status
+
+
+def _lead_group() -> None:
+    """Give the run its group. A leader may not call ``setsid``, but needs none: the run has no terminal."""
+    os.setpgid(0, 0)
+    leader = getpid()
+    original = os.setsid
+
+    def setsid() -> None:
+        if getpid() != leader:
+            original()
+
+    setsid.__module__ = "os"  # pickle finds a function by these names
+    setsid.__qualname__ = "setsid"
+    os.setsid = setsid
 
 
 def signal_groups(register: Path, number: int) -> None:

@@ -104,6 +104,12 @@ def test_two_pickles_arrive_together():
         assert [pickle.load(cat.stdout), pickle.load(cat.stdout)] == [1, 2]
 
 
+def test_a_worker_starts_its_own_session():
+    with FORK.Pool(1) as pool:
+        pool.apply(os.setsid)
+        assert pool.apply(os.getsid, [0]) != os.getsid(0)
+
+
 def test_a_watch_fires_during_a_command(zookeeper):
     client = connect(zookeeper.hosts)
     path = client.create("/watched-", ephemeral=True, sequence=True)

@@ -67,6 +67,11 @@ def test_a_process_sees_a_dictionary_that_replaces_the_variables(zookeeper, monk
     assert (process.wait(), process.output) == (0, "a\n")
 
 
+@pytest.mark.skipif(os.name != "posix", reason="Windows has no setsid")
+def test_each_process_may_call_setsid(zookeeper):
+    assert [zookeeper.start(os.setsid).wait() for _ in range(2)] == [0, 0]
+
+
 def test_a_negative_sleep_is_an_error(zookeeper):
     with pytest.raises(ValueError, match="non-negative"):
         time.sleep(-0.1)
