@@ -4,6 +4,7 @@ The loggers themselves stay shared, because the shared libraries hold references
 """
 
 import logging
+import sys
 from typing import Any
 
 from lab._testing.process_threads import ProcessThreads, current
@@ -20,6 +21,9 @@ def separate_loggers() -> None:
     def set_own_value(logger: logging.Logger, name: str, value: Any) -> None:
         if name in _SETTINGS and name in vars(logger) and (owner := current()):
             owner.values.detach(vars(logger), name)
+            caller = sys._getframe(1).f_globals.get("__name__")  # noqa: SLF001 (it is documented)
+            if name == "disabled" and caller != "logging.config":
+                known.add((owner, logger.name))
         object.__setattr__(logger, name, value)
 
     def add_own_handler(logger: logging.Logger, hdlr: logging.Handler) -> None:

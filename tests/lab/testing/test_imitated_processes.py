@@ -1,6 +1,7 @@
 """These tests check that an imitated process does not hide a mistake that a real process would show."""
 # ruff: noqa: T201 (the tests read the output)
 
+import logging
 import os
 import queue
 import time
@@ -70,6 +71,18 @@ def test_a_process_sees_a_dictionary_that_replaces_the_variables(zookeeper, monk
 @pytest.mark.skipif(os.name != "posix", reason="Windows has no setsid")
 def test_each_process_may_call_setsid(zookeeper):
     assert [zookeeper.start(os.setsid).wait() for _ in range(2)] == [0, 0]
+
+
+def test_a_logger_that_a_process_has_disabled_stays_disabled(zookeeper):
+    def main():
+        logger.disabled = True
+        print(logging.getLogger("noisy").disabled)
+
+    logger = logging.getLogger("noisy")
+
+    process = zookeeper.start(main)
+
+    assert (process.wait(), process.output) == (0, "True\n")
 
 
 def test_a_negative_sleep_is_an_error(zookeeper):
