@@ -9,12 +9,12 @@ import _pyio  # type: ignore[import-not-found]
 import fcntl
 import os
 import stat
-import subprocess
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from os import fstat, stat as stat_path, waitpid  # a test may replace them with mocks
+from subprocess import Popen
 from typing import Any, Self
 
 import eventlet
@@ -190,7 +190,7 @@ def wait_for_child(sleep: Sleep, original: Call, *arguments: Any, **keywords: An
 def system(sleep: Sleep, _: Call, command: Any) -> int:
     """Do what ``os.system`` does."""
     # Without cwd, Popen may pass os.environ, which lacks the variables of os.putenv.
-    shell = subprocess.Popen(os.fspath(command), shell=True, close_fds=False, cwd=".")
+    shell = Popen(os.fspath(command), shell=True, close_fds=False, cwd=".")
     status: int = wait_for_child(sleep, waitpid, shell.pid, 0)[1]
     shell.returncode = os.waitstatus_to_exitcode(status)
     return status

@@ -5,6 +5,7 @@ All pass without our plugin, with a fixture ``zookeeper`` that only has the attr
 
 import asyncio
 import fcntl
+import io
 import multiprocessing
 import multiprocessing.pool
 import os
@@ -108,6 +109,18 @@ def test_a_worker_starts_its_own_session():
     with FORK.Pool(1) as pool:
         pool.apply(os.setsid)
         assert pool.apply(os.getsid, [0]) != os.getsid(0)
+
+
+def test_os_system_ignores_a_mock_of_popen(monkeypatch):
+    monkeypatch.setattr(subprocess, "Popen", None)
+    assert os.system("true") == 0
+
+
+def test_pipes_are_instances_of_the_usual_classes():
+    with subprocess.Popen(["cat"], stdin=PIPE, stdout=PIPE, text=True) as cat:
+        assert isinstance(cat.stdout, io.TextIOWrapper)
+        assert isinstance(cat.stdout.buffer, io.BufferedReader)
+        assert isinstance(cat.stdin.buffer, io.BufferedWriter)
 
 
 def test_a_watch_fires_during_a_command(zookeeper):
