@@ -9,6 +9,7 @@ import eventlet
 import pytest
 from kazoo.client import KazooClient
 
+import demo_medium_primary_backup as medium
 from tests.commands import ROOT
 
 EASY, MEDIUM, HARD = "demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py"
@@ -257,3 +258,35 @@ def test_lost_connections_never_cause_a_violation(zookeeper, run, file):
         status, output = run(file, "", "")
 
     assert status in (0, 3, 4), output
+
+
+@pytest.mark.parametrize(("suffix", "is_early"), [("", False), (".bak", False), (".draft", True)])
+def test_an_ack_needs_a_finished_copy_with_any_suffix(zookeeper, tmp_path, suffix, is_early):
+    class OwnNames(medium.Backup):
+        def replicate(self, job_id):
+            (self.disk / f"{job_id}{suffix}").write_bytes(b"order")
+            self.send_ack(job_id)
+            self.follow_outcome(job_id)
+
+    primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
+    backup = OwnNames(zookeeper.client(), tmp_path)
+
+    result = medium.write_and_check(primary, backup, b"order", backup_is_late=False)
+
+    assert result == (
+        "success",
+        "b'order' was acknowledged before the backup had saved it" if is_early else "",
+    )
+
+
+@pytest.mark.parametrize("attributes", [{}, {"disk": None}, {"disk": "memory"}, {"disk": ROOT / "missing"}])
+def test_a_backup_with_its_own_storage_can_send_an_ack(zookeeper, attributes):
+    class OwnStorage(medium.Backup):
+        def __init__(self, zk):
+            vars(self).update(attributes, zk=zk)
+
+    zk = zookeeper.client()
+
+    OwnStorage(zk).send_ack("1")
+
+    assert zk.exists("/jobs/1/backup_ack")
