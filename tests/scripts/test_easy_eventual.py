@@ -6,6 +6,7 @@ guarantee that is broken if the assertion fails.
 
 import json
 import random
+import sys
 import time
 from contextlib import suppress
 from functools import partial
@@ -37,15 +38,23 @@ class Steps:
         self, zk, requests=("create", "delete", "ensure_path", "exists", "get", "get_children", "set")
     ):
         """Count the steps of the client ``zk``, and return it."""
-        for name in requests:
-            setattr(zk, name, partial(self.request, name, getattr(zk, name)))
+        for name in requests:  # kazoo's set calls set_async, and so on
+            setattr(zk, f"{name}_async", partial(self.request, name, getattr(zk, f"{name}_async")))
         return zk
 
     def request(self, name, send, path, *args, **kwargs):
+        caller = sys._getframe(1).f_code.co_qualname
+        if caller.startswith(("KazooClient.create_async", "KazooClient.ensure_path_async")):
+            return send(path, *args, **kwargs)  # kazoo creates the parents, which is part of the same step
         self.reach(f"before its {name} of {path}")
         reply = send(path, *args, **kwargs)
-        self.reach(f"after its {name} of {path}")
+        reply.get = partial(self.receive, f"after its {name} of {path}", reply.get)
         return reply
+
+    def receive(self, place, get, *args, **kwargs):
+        result = get(*args, **kwargs)
+        self.reach(place)
+        return result
 
     def reach(self, place):
         self.remaining -= 1
@@ -331,12 +340,13 @@ def test_a_master_does_not_overwrite_data_that_it_cannot_read(zk):
 
 @placed_fault
 def test_a_master_does_not_trust_a_stale_read(zookeeper, zk):
-    stale = [zk.get(CONFIG_PATH)]
+    stale = [zk.get_async(CONFIG_PATH)]
+    stale[0].wait()
     zk.set(CONFIG_PATH, b'{"chunk_size": 512, "mappers": 2}')
     lagging = zookeeper.client("master")
-    get, sync = lagging.get, lagging.sync
-    lagging.get = lambda *args, **kwargs: stale.pop() if stale else get(*args, **kwargs)
-    lagging.sync = lambda path: stale.clear() or sync(path)
+    get, sync = lagging.get_async, lagging.sync_async
+    lagging.get_async = lambda *args, **kwargs: stale.pop() if stale else get(*args, **kwargs)
+    lagging.sync_async = lambda path: stale.clear() or sync(path)
 
     Master(lagging).master_push_update(dict(FIRST))
 
@@ -346,7 +356,7 @@ def test_a_master_does_not_trust_a_stale_read(zookeeper, zk):
 @placed_fault
 def test_every_attempt_of_a_master_keeps_the_update_that_came_first(zookeeper, zk):
     master = Master(zookeeper.client("master"))
-    send = master.zk.set
+    send = master.zk.set_async
     expected = dict(FIRST)
     rivals = []
 
@@ -357,7 +367,7 @@ def test_every_attempt_of_a_master_keeps_the_update_that_came_first(zookeeper, z
             master.zk.sync(CONFIG_PATH)
         return send(*args, **kwargs)
 
-    master.zk.set = come_second
+    master.zk.set_async = come_second
     for conflicts in (MAX_ATTEMPTS // 2, MAX_ATTEMPTS - 1, MAX_ATTEMPTS):
         rivals[:] = range(conflicts)
         report = push(master, {"reducers": conflicts})

@@ -5,6 +5,7 @@ begins with the guarantee that is broken if the assertion fails.
 """
 
 import random
+import sys
 import time
 from contextlib import suppress
 from functools import partial
@@ -43,15 +44,23 @@ class Steps:
         self, zk, requests=("create", "delete", "ensure_path", "exists", "get", "get_children", "set")
     ):
         """Count the steps of the client ``zk``, and return it."""
-        for name in requests:
-            setattr(zk, name, partial(self.request, name, getattr(zk, name)))
+        for name in requests:  # kazoo's set calls set_async, and so on
+            setattr(zk, f"{name}_async", partial(self.request, name, getattr(zk, f"{name}_async")))
         return zk
 
     def request(self, name, send, path, *args, **kwargs):
+        caller = sys._getframe(1).f_code.co_qualname
+        if caller.startswith(("KazooClient.create_async", "KazooClient.ensure_path_async")):
+            return send(path, *args, **kwargs)  # kazoo creates the parents, which is part of the same step
         self.reach(f"before its {name} of {path}")
         reply = send(path, *args, **kwargs)
-        self.reach(f"after its {name} of {path}")
+        reply.get = partial(self.receive, f"after its {name} of {path}", reply.get)
         return reply
+
+    def receive(self, place, get, *args, **kwargs):
+        result = get(*args, **kwargs)
+        self.reach(place)
+        return result
 
     def reach(self, place):
         self.remaining -= 1
@@ -113,14 +122,14 @@ def holders(client, value):
 
 def before_each(zk, request, action):
     """Let ``zk`` call ``action(i)`` before each ``request``, "get" or "set", to a replica i."""
-    send = getattr(zk, request)
+    send = getattr(zk, f"{request}_async")
 
     def act_and_send(path, *args, **kwargs):
         if "replica_" in path:
             action(int(path.rpartition("_")[2]))
         return send(path, *args, **kwargs)
 
-    setattr(zk, request, act_and_send)
+    setattr(zk, f"{request}_async", act_and_send)
 
 
 def lose_request(error):
@@ -577,7 +586,7 @@ def test_a_replica_keeps_the_newer_version_if_a_write_comes_at_any_step(zookeepe
 def test_a_write_that_always_comes_second_is_not_forced_or_acknowledged(zookeeper, client):
     writer = QuorumClient(zookeeper.client("writer"))
     counters = list(range(30, 0, -1))
-    send = writer.zk.set
+    send = writer.zk.set_async
 
     def come_second(path, value, version=-1):
         assert version != -1, f"{KEEPS_THE_NEWEST}. A set of {path} has no condition."
@@ -585,7 +594,7 @@ def test_a_write_that_always_comes_second_is_not_forced_or_acknowledged(zookeepe
             client.write_replica("x", 1, (counters.pop(), b"a"), b"red")
         return send(path, value, version)
 
-    writer.zk.set = come_second
+    writer.zk.set_async = come_second
 
     with suppress(TimeoutError):  # giving up is no acknowledgement
         writer.write_replica("x", 1, (99, b"a"), b"pink")
@@ -599,15 +608,17 @@ def test_a_read_of_a_replica_first_lets_its_server_catch_up(zookeeper, client):
     zk = zookeeper.client("reader")
     reader = QuorumClient(zk)
     stale = {}
-    get, sync, transaction = zk.get, zk.sync, zk.transaction
+    get, sync, transaction = zk.get_async, zk.sync_async, zk.transaction
     # This server lags until a request passes through the leader.
-    zk.get = lambda path, **kwargs: stale.get(path) or get(path, **kwargs)
-    zk.sync = lambda path: stale.clear() or sync(path)
+    zk.get_async = lambda path, *args, **kwargs: stale.get(path) or get(path, *args, **kwargs)
+    zk.sync_async = lambda path: stale.clear() or sync(path)
     zk.transaction = lambda: stale.clear() or transaction()
 
     for value in (b"red", b"green", b"blue"):
         eventlet.sleep(0.1)
         stale.update({path: get(path) for path in (f"/objects/x/replica_{i}" for i in ALL)})
+        for reply in list(stale.values()):
+            reply.wait()
         write_on(client, value, ALL)
 
         i = holders(client, value)[0]

@@ -7,6 +7,7 @@ guarantee that is broken if the assertion fails.
 import os
 import random
 import runpy
+import sys
 import time
 from contextlib import suppress
 from functools import partial
@@ -14,6 +15,7 @@ from types import SimpleNamespace
 
 import eventlet
 import pytest
+from eventlet import tpool
 from greenlet import GreenletExit
 from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 
@@ -43,15 +45,23 @@ class Steps:
         self, zk, requests=("create", "delete", "ensure_path", "exists", "get", "get_children", "set")
     ):
         """Count the steps of the client ``zk``, and return it."""
-        for name in requests:
-            setattr(zk, name, partial(self.request, name, getattr(zk, name)))
+        for name in requests:  # kazoo's set calls set_async, and so on
+            setattr(zk, f"{name}_async", partial(self.request, name, getattr(zk, f"{name}_async")))
         return zk
 
     def request(self, name, send, path, *args, **kwargs):
+        caller = sys._getframe(1).f_code.co_qualname
+        if caller.startswith(("KazooClient.create_async", "KazooClient.ensure_path_async")):
+            return send(path, *args, **kwargs)  # kazoo creates the parents, which is part of the same step
         self.reach(f"before its {name} of {path}")
         reply = send(path, *args, **kwargs)
-        self.reach(f"after its {name} of {path}")
+        reply.get = partial(self.receive, f"after its {name} of {path}", reply.get)
         return reply
+
+    def receive(self, place, get, *args, **kwargs):
+        result = get(*args, **kwargs)
+        self.reach(place)
+        return result
 
     def reach(self, place):
         self.remaining -= 1
@@ -97,14 +107,25 @@ def on_fsync(monkeypatch, tmp_path):
     actions = {}
 
     def fsync(descriptor):
-        synced = os.fstat(descriptor if isinstance(descriptor, int) else descriptor.fileno())
+        synced = stat_of(descriptor)
         files = [file for name in actions for file in tmp_path.glob(f"{name}/*")]
         for file in [file for file in files if os.path.samestat(file.stat(), synced)]:
             actions[file.parent.name](file)
 
-    monkeypatch.setattr(os, "fsync", fsync)
-    monkeypatch.setattr("eventlet.tpool.execute", lambda function, *args: function(*args))
+    replace_everywhere(monkeypatch, os.fsync, fsync)
+    replace_everywhere(monkeypatch, tpool.execute, lambda function, *args: function(*args))
     return actions
+
+
+def replace_everywhere(monkeypatch, function, replacement):
+    """Replace a ``function`` of os or tpool, also if the script has imported it with ``from``."""
+    for module in (os, tpool, script):
+        for name in [name for name, value in vars(module).items() if value is function]:
+            monkeypatch.setattr(module, name, replacement)
+
+
+def stat_of(descriptor):
+    return os.fstat(descriptor if isinstance(descriptor, int) else descriptor.fileno())
 
 
 def disks(answer, *servers):
@@ -223,7 +244,7 @@ def test_the_outcome_of_an_aborted_write_exists_at_the_answer(primary):
 def test_both_copies_are_synced_before_the_answer(primary, backup, long_timeout, monkeypatch):
     payload = b"order" * 3000
     synced_sizes = []
-    monkeypatch.setattr(os, "fsync", lambda file: synced_sizes.append(os.fstat(file).st_size))
+    replace_everywhere(monkeypatch, os.fsync, lambda file: synced_sizes.append(stat_of(file).st_size))
 
     primary.master_synchronous_write(payload)
 
@@ -480,16 +501,17 @@ def test_a_lost_connection_is_no_ack(zookeeper, primary, long_timeout, fault):
 @placed_fault
 def test_a_waiting_primary_does_not_flood_zookeeper(primary, monkeypatch):
     monkeypatch.setattr(script, "ACK_TIMEOUT_S", 1)
-    exists = primary.zk.exists
+    exists = primary.zk.exists_async
     durations_s = []
 
     def look(*args, **kwargs):
         began = time.monotonic()
-        stat = exists(*args, **kwargs)
+        reply = exists(*args, **kwargs)
+        reply.wait()
         durations_s.append(time.monotonic() - began)
-        return stat
+        return reply
 
-    primary.zk.exists = look
+    primary.zk.exists_async = look
 
     primary.master_synchronous_write(b"order")
 
