@@ -13,6 +13,7 @@ from itertools import groupby
 
 import eventlet
 import pytest
+from eventlet import corolocal
 from kazoo.exceptions import ConnectionLoss, NodeExistsError, SessionExpiredError
 
 import demo_hard_quorum as script
@@ -21,11 +22,14 @@ from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient, R, W
 SEES_THE_LAST_WRITE = "Once a write is complete, no later read may return an older value"
 NEVER_GOES_BACK = "Once a read has returned a value, no later read may return an older value"
 NEEDS_W = f"A write is complete only when W={W} replicas have stored it"
-KEEPS_THE_NEWEST = "A replica must never replace a value with one that has an older version"
+KEEPS_THE_NEWEST = "A replica must keep the newest version that it has acknowledged"
 
 ALL = list(range(1, N + 1))
 NEEDED = max(R, W)
 FIRST, LAST = ALL[:NEEDED], ALL[-NEEDED:]  # two quorums that overlap as little as possible
+MAX_ROUNDS = 40  # an operation needs two rounds of requests, and may repeat them a few times
+
+current = corolocal.local()  # each green thread has its own attributes
 
 pytestmark = pytest.mark.zookeeper(seeds=2)
 # A fault at a chosen place needs exact timing, but no luck.
@@ -80,6 +84,10 @@ class Steps:
         self.remaining = 0
 
 
+class TooManyRounds(BaseException):
+    """Ends an operation, even one that catches every Exception."""
+
+
 class DistantClient(QuorumClient):
     """A client whose requests reach the replicas at different times, as they would reach N machines."""
 
@@ -105,6 +113,21 @@ def client(zookeeper):
     set_alive(client, ALL)
     client.zk.set("/nodes/worker-1", b"")  # a replica is alive whatever the version of this znode is
     return client
+
+
+@pytest.fixture(autouse=True)
+def limit_rounds(monkeypatch):
+    """Stop an operation of ``result_of`` that tries again without end."""
+    ask_all = getattr(QuorumClient, "ask_all", None)  # an edit may have renamed it
+
+    def count_and_ask(*args, **kwargs):
+        if hasattr(current, "rounds"):
+            current.rounds += 1
+            if current.rounds > MAX_ROUNDS:
+                raise TooManyRounds
+        return ask_all(*args, **kwargs)
+
+    monkeypatch.setattr(QuorumClient, "ask_all", count_and_ask, raising=False)
 
 
 def set_alive(client, alive):
@@ -141,12 +164,21 @@ def lose_request(error):
 
 def result_of(operation, *arguments):
     """Return the operation's result, or "refused" for NoQuorum, or "in doubt" for OutcomeUnknown."""
+    __tracebackhide__ = True
+    current.rounds = 0
     try:
         return operation(*arguments)
     except NoQuorum:
         return "refused"
     except OutcomeUnknown:
         return "in doubt"
+    except TooManyRounds:
+        raise AssertionError(
+            "An operation without a quorum must end, as refused or in doubt. "
+            f"This one has asked the replicas {MAX_ROUNDS} times, and is still trying."
+        ) from None
+    finally:
+        del current.rounds
 
 
 def write(client, value):
@@ -267,7 +299,7 @@ def test_a_replica_keeps_the_newest_of_many_concurrent_writes(zookeeper, client)
 
     counter, _ = client.read_replica("x", 1).version
     assert counter == 12, (
-        f"{KEEPS_THE_NEWEST}. /objects/x/replica_1 got the versions {counters} at the same time, "
+        f"{KEEPS_THE_NEWEST}. /objects/x/replica_1 acknowledged the concurrent versions {counters}, "
         f"and now has version {counter} instead of 12."
     )
 
@@ -577,8 +609,8 @@ def test_a_replica_keeps_the_newer_version_if_a_write_comes_at_any_step(zookeepe
 
         found = tuple(client.read_replica("x", 1).version)
         assert found == max(versions), (
-            f"A replica must keep the newest version that it has acknowledged. It has {found} out of "
-            f"{versions}. Another write interrupted the writer {steps.place}."
+            f"{KEEPS_THE_NEWEST}. It has {found} out of {versions}. "
+            f"Another write interrupted the writer {steps.place}."
         )
 
 

@@ -60,7 +60,15 @@ WRONG_EDITS = {
         "unfinished",
         "Once a read has returned a value",
     ),
-    "unconditional store": (HARD, ", version=copy.znode_version", "", "newest", "must never replace a value"),
+    "unconditional store": (HARD, ", version=copy.znode_version", "", "newest", "must keep the newest"),
+    "endless retry": (
+        HARD,
+        "self.store_on_quorum(object_id, version, payload_data)",
+        """while True:
+            with suppress(OutcomeUnknown): self.store_on_quorum(object_id, version, payload_data); break""",
+        "no_acknowledgement",
+        "without a quorum must end",
+    ),
 }
 
 
