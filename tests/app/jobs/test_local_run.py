@@ -70,7 +70,7 @@ def test_state_in_a_queue_is_found(tmp_path):
     waiting = queue.Queue()
     def map(self, *_): return self.waiting.put(1) or b''
     def reduce(self, *_): return b'%d' % sum(self.waiting.get() for _ in range(self.waiting.qsize()))"""
-    assert ".waiting" in str(Row("queues", body, "").local_error(tmp_path))
+    assert ".waiting" in str(Row("queues", body, "keeps state").local_error(tmp_path))
 
 
 def test_a_file_beside_the_output_is_kept(tmp_path):
