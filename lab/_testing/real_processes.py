@@ -11,12 +11,13 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
+from io import FileIO
 from os import waitpid  # a program's monkey_patch would replace it
 from pathlib import Path
 from typing import Any
 
 import eventlet
-from eventlet import patcher
+from eventlet import hubs, patcher
 from eventlet.green import threading
 
 from app._project.folders import TOP
@@ -45,6 +46,7 @@ _SIGNAL_S = 2  # the longest wait for the effect of a signal
 _SIGNAL_LOOK_S = 0.001
 _DUMP_S = 0.3
 _STALL_S = 1
+_PIPE_BYTES = 2**20  # one read empties a pipe
 
 
 @dataclass(frozen=True)
@@ -94,13 +96,28 @@ class RealProcess(Process):
         self._may_run.set()
         files = Path(tempfile.mkdtemp(dir=settings.folder))
         self._output = files / "output"
+        self._output.touch()
         self._stacks = files / "stacks"
         self._stacks.touch()
         self._groups = settings.folder / GROUPS / files.name
         self._groups.mkdir(parents=True)
 
     def _printed(self) -> bytes:
+        self._empty_pipe()
         return self._output.read_bytes()
+
+    def _empty_pipe(self) -> bool:
+        """Store what has been printed. Return whether more can follow."""
+        data = b"" if self._pipe.closed else self._pipe.read(_PIPE_BYTES)
+        if data:
+            with self._output.open("ab") as output:
+                output.write(data)
+        return data != b""  # an empty pipe that still has a writer gives None
+
+    def _collect_output(self) -> None:
+        with self._pipe:
+            while self._empty_pipe():
+                hubs.trampoline(self._pipe.fileno(), read=True)
 
     def _start(self, program: Any, arguments: Sequence[Any]) -> None:
         settings = {
@@ -118,7 +135,10 @@ class RealProcess(Process):
             "refuse": self._refuse,
         }
         variables = dict(os.environ)
-        with belonging_to(None), self._output.open("ab") as output:  # a started function may be the caller
+        reading, writing = os.pipe()  # a program that opens /dev/stdout would truncate a file
+        os.set_blocking(reading, False)
+        self._pipe: FileIO = FileIO(reading)
+        with belonging_to(None), FileIO(writing, "w") as output:  # a started function may be the caller
             self._channel = Channel(settings, handlers)
             self._child = subprocess.Popen(
                 [sys.executable, program, *map(str, arguments)],
@@ -130,6 +150,7 @@ class RealProcess(Process):
             )
             (self._groups / str(self._child.pid)).touch()
             eventlet.spawn(self._await_exit)
+            eventlet.spawn(self._collect_output)
 
     def _await_exit(self) -> None:
         while not self._threads.has_ended:

@@ -159,6 +159,11 @@ def test_pass_received_exception(start):
     assert start(text).wait() == 7
 
 
+def test_pass_long_output_survives_a_redirection(start):
+    process = start("print('x' * 200_000); os.system('echo done > /dev/stderr')")
+    assert (process.wait(), process.output) == (0, "x" * 200_000 + "\ndone\n")
+
+
 def test_pass_own_sitecustomize(start, tmp_path, monkeypatch):
     (tmp_path / "sitecustomize.py").write_text("print('mine'); value = 5")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
