@@ -123,6 +123,7 @@ class RealProcess(Process):
         settings = {
             "groups": str(self._groups),
             "stacks": str(self._stacks),
+            "root": self._settings.root,
             "login": zk_auth(os.environ),
             "reconnect_s": _RECONNECT_S,
         }

@@ -89,6 +89,7 @@ class RemoteClient(FaultyClient):
         handlers: dict[str, Callable[..., Any]] = {
             "starting": self._note_starting,
             "started": self._note_start,
+            "chroot": lambda chroot: setattr(self.client, "chroot", chroot),
             "state": self._note_state,
             "request": self._note_request,
             "reply": self._loses_reply,

@@ -9,7 +9,7 @@ import sys
 from _socket import MSG_PEEK
 from collections.abc import Callable
 from contextvars import ContextVar
-from functools import wraps
+from functools import partial, wraps
 from itertools import count
 from typing import Any
 
@@ -20,6 +20,52 @@ ROUND_TRIP = b"\1"
 _Method = Callable[..., Any]
 _notifying: ContextVar[Any] = ContextVar("the client whose listeners this thread is calling", default=None)
 _request_numbers = count(1)
+
+
+class _Chroot(str):
+    """A chroot that the program has assigned. It reads as assigned, but lies below the test's ``root``."""
+
+    root: str
+
+    def on_servers(self, path: str = "/", trailing: bool = False) -> str:
+        from kazoo.protocol.paths import _prefix_root
+
+        path = _prefix_root(self, path, trailing)
+        if f"{path}/".startswith(f"{self.root}/"):  # the program has built it from an earlier chroot
+            return path
+        return str(_prefix_root(self.root, path, trailing))
+
+
+class _ChrootAttribute:
+    """Intercepts the assignments to ``client.chroot``. Reading finds the client's own attribute."""
+
+    def __set__(self, client: Any, chroot: str | None) -> None:
+        if root := getattr(client, "_test_root", ""):
+            chroot = _Chroot(chroot or "")
+            chroot.root = root
+            if getattr(client, "_test_pid", None) == os.getpid():
+                _tell(client, "chroot", chroot.on_servers())
+        vars(client)["chroot"] = chroot
+
+
+def confine_chroots(module: Any) -> None:
+    """Keep each client of the ``module`` kazoo.client below its ``_test_root``, in any kind of process."""
+    prefix_root = module._prefix_root
+
+    def prefix(chroot: str, path: str, trailing: bool = False) -> Any:
+        if isinstance(chroot, _Chroot):
+            return chroot.on_servers(path, trailing)
+        return prefix_root(chroot, path, trailing)
+
+    module._prefix_root = prefix
+    module.KazooClient.chroot = _ChrootAttribute()
+    _wrap(module.KazooClient, unchroot=_unchroot)
+
+
+def _unchroot(unchroot: _Method, client: Any, path: str) -> Any:
+    if isinstance(client.chroot, _Chroot):
+        return path.removeprefix(client.chroot.on_servers()) or "/"
+    return unchroot(client, path)
 
 
 def _tell(client: Any, *event: Any, descriptor: int | None = None) -> Any:
@@ -45,6 +91,7 @@ def _join(client: Any) -> None:
     answer = channel.ask("create", client.chroot, client._session_timeout / 1000, passwords)
     client._test_number, hosts, client.chroot = answer
     client._test_pid = os.getpid()
+    client._test_root = channel.settings()["root"]
     client.hosts = list(map(tuple, hosts))
 
 
@@ -192,6 +239,7 @@ def _wrap(owner: type, **wrappers: _Method) -> None:
 def _patch_kazoo(module: Any) -> None:
     from kazoo.handlers.utils import AsyncResult
 
+    confine_chroots(module)
     _wrap(
         module.KazooClient,
         __init__=_initialize,

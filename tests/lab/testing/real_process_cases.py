@@ -164,6 +164,23 @@ def test_pass_long_output_survives_a_redirection(start):
     assert (process.wait(), process.output) == (0, "x" * 200_000 + "\ndone\n")
 
 
+def test_pass_an_assigned_chroot_stays_below_the_root(zookeeper, start):
+    process = start(CONNECT + "zk.create('/app'); zk.chroot = '/app'; zk.create('/x')")
+    process.crash(after_write="/x")
+    assert (process.wait(), children_of_root(zookeeper.client())) == (-9, ["app"])
+
+
+@pytest.mark.parametrize("form", ["/app", "app/", "{root}/app"])
+def test_pass_the_test_assigns_a_chroot(zookeeper, form):
+    client = zookeeper.client()
+    chroot = form.format(root=client.chroot)
+    client.chroot = ""
+    client.ensure_path(chroot)
+    client.chroot = chroot
+    assert (client.chroot, client.create("/", sequence=True)) == (chroot, "/0000000000")
+    assert children_of_root(zookeeper.client()) == ["app"]
+
+
 def test_pass_own_sitecustomize(start, tmp_path, monkeypatch):
     (tmp_path / "sitecustomize.py").write_text("print('mine'); value = 5")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
