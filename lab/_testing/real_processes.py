@@ -90,6 +90,7 @@ class RealProcess(Process):
         self._add_client = add_client
         self._remote_clients: list[RemoteClient] = []
         self._errors: dict[bytes, Exception] = {}
+        self._failed_children: dict[bytes, Sequence[int]] = {}  # the ids of each child and its parent
         self._awake_s = time.monotonic()
         self._longest_stall_s = 0.0
         self._may_run = threading.Event()
@@ -133,6 +134,7 @@ class RealProcess(Process):
             "event": self._pass_event,
             "fail": self._note_error,
             "forget": self._forget_error,
+            "forget child": self._forget_child,
             "refuse": self._refuse,
         }
         variables = dict(os.environ)
@@ -227,18 +229,30 @@ class RealProcess(Process):
         self._hold_connection()  # the replay shows no event of a process that is paused or has crashed
         return self._remote_clients[client].receive(*event)
 
-    def _note_error(self, key: bytes, description: Sequence[Any], traceback: str, ends_process: bool) -> None:
+    def _note_error(
+        self, key: bytes, description: Sequence[Any], traceback: str, ends_process: bool, pids: Sequence[int]
+    ) -> None:
+        is_child = pids[0] != self._child.pid
         if key not in self._errors:
             self._errors[key] = error = remote_errors.rebuild(*description)
-            error.add_note(f"It was raised in the process {self._name}.\n{traceback.rstrip()}")
+            place = f"the process {self._name}" + (", by one of its children" if is_child else "")
+            error.add_note(f"It was raised in {place}.\n{traceback.rstrip()}")
             self._failures.add(error)
-        if ends_process:
+        if ends_process and is_child:  # its parent may yet handle the failure
+            self._failed_children[key] = pids
+        elif ends_process:
             self._has_raised = True
             self._failures.shorten_the_test()
 
     def _forget_error(self, key: bytes) -> None:
         if key in self._errors:
             self._failures.forget(self._errors.pop(key))
+
+    def _forget_child(self, pid: int) -> None:
+        """Forget the exception that has ended the command ``pid``, or its child if it is a shell."""
+        for key, pids in self._failed_children.items():
+            if pid in pids:
+                self._forget_error(key)
 
     def _refuse(self, reason: str) -> str:
         with suppress(NotImplementedError):  # the process raises it

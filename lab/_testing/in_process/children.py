@@ -4,12 +4,14 @@
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
 from . import channel
 
 _ENVIRONMENT = 5  # the position of env among the further arguments of Popen._execute_child
+_last_child: ContextVar[tuple[Any, int]] = ContextVar("this thread's last command and pid", default=(None, 0))
 
 
 def follow_groups() -> None:
@@ -57,6 +59,7 @@ def _with_our_folder(environment: Any) -> dict[str, str]:
 
 def _patch_subprocess(module: Any) -> None:
     execute = module.Popen._execute_child
+    initialize_error = module.CalledProcessError.__init__
 
     def execute_in_the_test(child: Any, command: Any, *arguments: Any) -> None:
         if isinstance(command, list | tuple) and skips_sitecustomize(list(map(os.fsdecode, command))):
@@ -66,7 +69,16 @@ def _patch_subprocess(module: Any) -> None:
         changed[_ENVIRONMENT] = _with_our_folder(os.environ if given is None else given)
         execute(child, command, *changed)
         _register(child.pid)
+        _last_child.set((command, child.pid))
 
+    def receive_failure(error: Any, *arguments: Any, **keywords: Any) -> None:
+        """The child's exception becomes the parent's, which fails the test unless it is handled."""
+        initialize_error(error, *arguments, **keywords)
+        command, pid = _last_child.get()
+        if error.cmd is command:
+            channel.ask("forget child", pid)
+
+    module.CalledProcessError.__init__ = receive_failure
     module.Popen._execute_child = execute_in_the_test
 
 

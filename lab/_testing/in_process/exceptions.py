@@ -36,7 +36,8 @@ def report(error: BaseException | None, ends_process: bool = False) -> None:
     places = [(frame.filename, frame.lineno or 1, frame.name) for frame in summary.stack]
     if isinstance(error, SyntaxError) and error.filename:
         places.append((error.filename, error.lineno or 1, "<module>"))
-    channel.ask("fail", key, (classes, str(summary), places), "".join(summary.format()), ends_process)
+    pids = (os.getpid(), os.getppid())
+    channel.ask("fail", key, (classes, str(summary), places), "".join(summary.format()), ends_process, pids)
 
 
 def _forget(error: BaseException) -> None:

@@ -39,6 +39,7 @@ MISTAKES = {
     "callback": "import concurrent.futures as c; f = c.Future(); f.add_done_callback(mistake); f.cancel()",
     "task": "import asyncio\nasync def task(): mistake()\n"
     "async def main(): asyncio.create_task(task()); await asyncio.sleep(0.1)\nasyncio.run(main())",
+    "unchecked_command": "mistake() if sys.argv[1:] else subprocess.run([sys.executable, __file__, 'x'])",
     "child": "import multiprocessing; multiprocessing.get_context('fork').Process(target=mistake).start()",
 }
 REFUSED = {
@@ -179,6 +180,11 @@ def test_pass_the_test_assigns_a_chroot(zookeeper, form):
     client.chroot = chroot
     assert (client.chroot, client.create("/", sequence=True)) == (chroot, "/0000000000")
     assert children_of_root(zookeeper.client()) == ["app"]
+
+
+def test_pass_handled_failure_of_a_child(start):
+    text = "try: subprocess.check_call([sys.executable, '-c', '1 / 0'])\n"
+    assert start(text + "except subprocess.CalledProcessError: sys.exit(7)").wait() == 7
 
 
 def test_pass_own_sitecustomize(start, tmp_path, monkeypatch):
