@@ -125,6 +125,7 @@ class RealProcess(Process):
             "groups": str(self._groups),
             "stacks": str(self._stacks),
             "root": self._settings.root,
+            "test_pid": os.getpid(),
             "login": zk_auth(os.environ),
             "reconnect_s": _RECONNECT_S,
         }

@@ -22,6 +22,9 @@ def follow_groups() -> None:
 
 
 def _change_group(change: Callable[..., None], *ids: int) -> None:
+    is_script = os.getppid() == channel.settings()["test_pid"]
+    if is_script and set(ids) <= {0, os.getpid()}:
+        return  # it already leads a session and a group, so the system would refuse
     change(*ids)
     _register(ids[0] if ids else 0)
 

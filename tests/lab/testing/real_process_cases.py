@@ -187,6 +187,10 @@ def test_pass_handled_failure_of_a_child(start):
     assert start(text + "except subprocess.CalledProcessError: sys.exit(7)").wait() == 7
 
 
+def test_pass_a_script_asks_for_its_own_group(start):
+    assert start("os.setpgrp(); assert os.getpgrp() == os.getpid()").wait() == 0
+
+
 def test_pass_own_sitecustomize(start, tmp_path, monkeypatch):
     (tmp_path / "sitecustomize.py").write_text("print('mine'); value = 5")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
