@@ -78,7 +78,7 @@ class Failures:
             if not isinstance(error, ignored) and error not in self.final:
                 # DataWatch calls a function of two arguments while it handles a TypeError of its own.
                 error.__suppress_context__ |= isinstance(error.__context__, TypeError)
-                error.add_note("Nothing caught this exception, which was raised outside the test's thread.")
+                error.add_note("An exception that ends a process, thread, watch or callback fails the test.")
                 return next((each for each in self.final if isinstance(each, NotImplementedError)), error)
         return next(iter(self.final), None)
 

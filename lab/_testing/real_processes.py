@@ -39,6 +39,8 @@ from lab._testing.run_supervision import GROUPS, signal_groups
 _REFUSALS = {
     "listener waits": _MISTAKE,
     "listener exits": _EXIT,
+    "watch exits": "sys.exit in a watch ends only the thread of the watches, so the program goes on without "
+    "them: call os._exit, or set a threading.Event for which the main thread waits",
     "isolated child": "the test cannot reach the clients of a Python with -E, -I or -S: remove that option",
 }
 _LOOK_S = 0.02  # a green thread has no portable way to wait for a process

@@ -204,6 +204,18 @@ def _notify(_: _Method, client: Any, state: str) -> None:
             _notifying.reset(before)
 
 
+def _dispatch(dispatch: _Method, handler: Any, callback: Any) -> None:
+    dispatch(handler, callback._replace(func=partial(_call_watch, callback.func)))
+
+
+def _call_watch(watch: _Method, *arguments: Any) -> None:
+    try:
+        watch(*arguments)
+    except SystemExit:
+        channel.ask("refuse", "watch exits")
+        raise
+
+
 def _close(close: _Method, client: Any) -> None:
     if _notifying.get() is client:
         raise NotImplementedError(channel.ask("refuse", "listener waits"))
@@ -259,6 +271,7 @@ def _patch_kazoo(module: Any) -> None:
         _read_response=_receive,
         _read_watch_event=_receive_watch,
     )
+    _wrap(module.SequentialThreadingHandler, dispatch_callback=_dispatch)
     _wrap(AsyncResult, get=_get, wait=_wait)
 
 

@@ -45,6 +45,7 @@ MISTAKES = {
 REFUSED = {
     "listener_waits": CONNECT + "zk.stop(); zk.add_listener(lambda _: zk.exists('/')); zk.start()",
     "listener_exits": CONNECT + "zk.add_listener(sys.exit); zk.stop()",
+    "watch_exits": CONNECT + WATCH.replace("mistake", "sys.exit"),
     "isolated_child": "subprocess.run([sys.executable, '-I', '-c', ''])",
 }
 CHILDREN = {

@@ -48,7 +48,7 @@ def test_a_bug_outside_the_tests_own_thread_fails_the_test(failures, place):
         ("test_caught_refusal[command]", "do not support the command"),
         ("test_caught_refusal[debugger]", "a debugger cannot stop"),
         ("test_caught_refusal[client at import]", "create it in a function"),
-        ("test_caught_assertion_of_a_green_thread", "Nothing caught this exception"),
+        ("test_caught_assertion_of_a_green_thread", "An exception that ends a process, thread"),
         ("test_own_excepthook", "NameError"),
         ("test_eventlet_client_in_a_thread", "cannot be used from another"),
         ("test_listener_restarts_its_client", "waits for its own client"),

@@ -18,6 +18,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.name != "posix", reason="W
 ONE_LINE = {
     "refused[listener_waits]": "waits for its own client",
     "refused[listener_exits]": "ends only the thread of the connection",
+    "refused[watch_exits]": "ends only the thread of the watches",
     "refused[isolated_child]": "-E, -I or -S",
     "request_through_a_twin": "zookeeper.client()",
 }
