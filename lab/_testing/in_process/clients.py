@@ -88,7 +88,8 @@ def _join(client: Any) -> None:
     """Get a link, and a chroot below the test's root."""
     passwords = [login.partition(":")[2] or login for _, login in client.auth_data]
     passwords += [(client._connection.sasl_options or {}).get("password"), client.keyfile_password]
-    answer = channel.ask("create", client.chroot, client._session_timeout / 1000, passwords)
+    chroot = client.chroot.on_servers() if isinstance(client.chroot, _Chroot) else client.chroot
+    answer = channel.ask("create", chroot, client._session_timeout / 1000, passwords)
     client._test_number, hosts, client.chroot = answer
     client._test_pid = os.getpid()
     client._test_root = channel.settings()["root"]

@@ -172,6 +172,7 @@ def test_pass_an_assigned_chroot_stays_below_the_root(zookeeper, start):
     assert (process.wait(), children_of_root(zookeeper.client())) == (-9, ["app"])
 
 
+@pytest.mark.zookeeper(processes="imitated", simulated=True, seeds=2)
 @pytest.mark.parametrize("form", ["/app", "app/", "{root}/app"])
 def test_pass_the_test_assigns_a_chroot(zookeeper, form):
     client = zookeeper.client()
