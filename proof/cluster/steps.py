@@ -41,6 +41,7 @@ def play_the_demos(namespace: ClusterNamespace) -> None:
     in_a_pod = "kubectl exec deployment/zk-app --"
     for script in DEMOS.values():
         namespace.run(f"{in_a_pod} python3 {script}")
+    namespace.run(f"{in_a_pod} python3 demo_easy_eventual.py --live chunk_size=2048")
     with ThreadPoolExecutor(2) as pool:
         easy = pool.submit(namespace.run, f"{in_a_pod} python3 demo_easy_eventual.py --tour")
         namespace.run(f"{in_a_pod} python3 demo_medium_primary_backup.py --tour")
