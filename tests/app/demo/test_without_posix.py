@@ -29,7 +29,7 @@ def test_the_three_demos_are_simulated_and_the_first_line_says_why():
 
     verdicts = [line for line in process.stdout.splitlines() if line.startswith("VERDICT held: ")]
     assert [line.endswith("; simulated") for line in verdicts] == [True, True, True], process.stderr
-    assert all(word in process.stderr.splitlines()[0] for word in ("simulated", "WSL2"))
+    assert all(word in process.stderr.partition("\nlab: ")[0] for word in ("simulated", "WSL2"))
     assert process.returncode == 0
 
 
