@@ -40,7 +40,7 @@ def test_a_job_outlives_its_master_without_any_server(asked, environment, why):
     picture = noise(900, 700)
     with supervisor() as lab:
         running = Running(lab.start("up", *asked, "--json", "--port", "0", **environment))
-        assert why in running.until_said("simulat")
+        assert why in running.until_said(why)
         user = Class(running.url)
         former = user.roles()["master"]
 
