@@ -60,12 +60,8 @@ SOURCES = (
     "timeout", "default-timeout", "retries", "keyring-provider", "use-feature", "use-deprecated",
     "cache-dir", "no-cache-dir",
 )  # fmt: skip
-MEGABYTES = {
-    "demo": 10,
-    "all": 50,
-    "dev": 220,
-    "docs": 240,
-}  # announced, because a shared network can be slow
+# The size of each set's wheels, rounded up. It is announced, because a shared network can be slow.
+MEGABYTES = {"demo": 10, "all": 55, "dev": 230, "docs": 250}
 # Runs lab/check.py with a stub of the app package, whose __init__ exits if packages are missing.
 CHECK = """import signal, sys, types
 signal.signal(signal.SIGINT, signal.SIG_DFL)
