@@ -7,6 +7,8 @@ from xml.etree import ElementTree
 from tests.commands import ROOT, python
 
 PLUGIN = "k8s_zk_template._testing.entry_point"
+# The environment of `make setup` puts the project on sys.path, which an installed package does not.
+_WITHOUT_PROJECT = f"import sys; sys.path[:] = [entry for entry in sys.path if entry != {str(ROOT)!r}]"
 
 
 def new_folder(top):
@@ -15,13 +17,14 @@ def new_folder(top):
     package.mkdir(parents=True)
     shutil.copy(ROOT / "k8s_zk_template.py", package / "__init__.py")
     (package / "lab").symlink_to(ROOT / "lab")
+    (top / "installed" / "without_project.py").write_text(_WITHOUT_PROJECT, encoding="utf-8")
     return top
 
 
 def pytest_process(folder, *arguments, plugin=PLUGIN, **variables):
     """Run pytest with only this ``plugin`` and these further environment ``variables``."""
     own = {"PYTHONPATH": str(folder / "installed"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
-    options = ("-p", plugin, "--junitxml=report.xml")
+    options = ("-p", "without_project", "-p", plugin, "--junitxml=report.xml")
     environment = os.environ | own | variables
     return python("-m", "pytest", *options, *arguments, cwd=folder, env=environment, timeout=230)
 
