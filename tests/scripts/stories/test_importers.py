@@ -1,5 +1,9 @@
 """These tests use and extend the scripts' classes, as a student's own program does."""
 
+from contextlib import suppress
+from types import SimpleNamespace
+
+import eventlet
 import pytest
 from kazoo.exceptions import ConnectionLoss, NodeExistsError
 
@@ -47,6 +51,71 @@ def test_a_refusal_names_the_replicas_that_did_not_reply(zookeeper):
     zookeeper.cut(client.zk)
     with pytest.raises(hard.NoQuorum, match="replica 2 did not reply"):
         client.quorum_read(hard.OBJECT_ID)
+
+
+def test_the_time_limit_ends_a_request_that_retries(zookeeper):
+    class Retrying(hard.QuorumClient):
+        def read_replica(self, *arguments):
+            while True:
+                with suppress(*hard.NO_REPLY):
+                    return super().read_replica(*arguments)
+                eventlet.sleep(0.1)
+
+    client = story(zookeeper, Retrying).client
+    zookeeper.cut(client.zk)
+    with pytest.raises(hard.NoQuorum):
+        client.quorum_read(hard.OBJECT_ID)
+
+
+def test_a_worker_with_the_constructor_of_15_0(zookeeper):
+    class OfAnotherZnode(easy.Worker):
+        def __init__(self, zk):
+            self.zk = zk
+            self.global_app_config = {}
+            self.updated = zk.handler.event_object()
+            zk.DataWatch("/flags", self.watch_global_config)
+
+    zk = zookeeper.client()
+    zk.create("/flags", b'{"dark": true}')
+    assert OfAnotherZnode(zk).global_app_config == {"dark": True}
+
+
+def test_a_backup_with_the_constructor_of_15_0(zookeeper, tmp_path):
+    class Own(medium.Backup):
+        def __init__(self, zk, disk):
+            self.zk = zk
+            self.disk = disk
+            self.seen = set()
+            self.finished = eventlet.Queue()
+            zk.ensure_path("/jobs")
+            zk.ChildrenWatch("/jobs", self.backup_replication_listener)
+
+    backup = Own(zookeeper.client(), tmp_path / "backup")
+    primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
+    assert medium.write_and_check(primary, backup, b"a", False) == ("success", "")
+
+
+def test_a_quorum_client_with_the_constructor_of_15_0(zookeeper):
+    class Own(hard.QuorumClient):
+        def __init__(self, zk):
+            self.zk = zk
+            self.requests = eventlet.GreenPool()
+
+    assert story(zookeeper, Own).client.quorum_write(b"a", hard.OBJECT_ID)
+
+
+def test_the_backup_of_another_script_can_be_checked(zookeeper, tmp_path):
+    backup = medium.Backup(zookeeper.client(), tmp_path / "backup")
+    of_16_0 = SimpleNamespace(zk=backup.zk, disk=backup.disk, finished=backup.finished)
+    primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
+    assert medium.write_and_check(primary, of_16_0, b"a", False) == ("success", "")
+
+
+@pytest.mark.parametrize("script", [easy, medium, hard])
+def test_only_the_last_lines_have_the_tokens_that_programs_read(zookeeper, script, capsys):
+    script.run_script("tokens")
+    lines = capsys.readouterr().out.splitlines()
+    assert [line for line in lines if "NOTES" in line or "VERDICT" in line] == lines[-2:]
 
 
 def test_a_response_may_be_zero(zookeeper):
