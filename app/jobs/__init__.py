@@ -12,7 +12,7 @@ from app.jobs.job import Job
 if TYPE_CHECKING:
     from app.jobs._local_run import LocalRun, run_locally
 
-__all__ = ["DEFAULT", "Job", "LocalRun", "find", "names", "run_locally"]
+__all__ = ["DEFAULT", "Job", "LocalRun", "find", "job", "names", "run_locally"]
 
 # The modules of this package that are not jobs.
 _NOT_JOBS = {

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from app.jobs._contract import RULES, ContractError, check_ranges, ranges_of
-from app.jobs._job_state import take_snapshot
+from app.jobs._job_state import Snapshot, take_snapshot
 from app.jobs.calls import Call, CallResult, Cut, Finish, Map, Reduce
 from app.jobs.checksummed_files import EMPTY, ByteSlice
 from app.jobs.job import Buffer, Job, Piece, Split
@@ -19,6 +19,7 @@ from app.jobs.job import Buffer, Job, Piece, Split
 _UPLOAD_NAME = f"upload.{'0' * 64}"  # a stored upload's name ends with its SHA-256, not with its extension
 _MAX_INLINE_BYTES = 4096
 _MAX_NAMED_VARIABLES = 3
+_MAX_COMPARISONS = 1_000_000  # of a job's values, between the tasks of one phase
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,51 +62,56 @@ def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: in
             os.link(Path(source).resolve(), upload)
         except OSError:
             shutil.copyfile(source, upload)
-        done = _run_and_check_state(job, partial(_run, job, upload, Path(temporary, "run"), chunk_size))
+        initial = take_snapshot(job)
+        run = partial(_run, job, upload, Path(temporary, "run"), chunk_size, initial.size())
+        done = _run_and_check_state(job, initial, run)
         for file in list(filter(Path.is_file, done.out.parent.iterdir())):
             file.replace(folder / file.name)
         return replace(done, out=folder / done.out.name)
 
 
-def _run_and_check_state(job: Job, run: Callable[[Callable[[], None]], LocalRun]) -> LocalRun:
+def _run_and_check_state(
+    job: Job, initial: Snapshot, run: Callable[[Callable[[], None]], LocalRun]
+) -> LocalRun:
     """Run the job. If it keeps state, repeat the run in the two extreme ways that a cluster may take.
 
     Args:
-        job: The job. After a failure its state is set back, so that the next run fails too.
-        run: Runs the job, and calls its argument after each call of the job.
+        job: The job. It is left as the first run leaves it. Only if a repetition fails is its state set back,
+            so that the next check fails too.
+        initial: The job's state before the first run.
+        run: Runs the job, and calls its argument between the calls of the job.
     """
-    initial = final = take_snapshot(job)
     changed: list[str] = []
 
     def note_changes() -> None:
         changed.extend(name for name in initial.changes() if name not in changed)
 
+    done = run(note_changes)
+    if not changed:
+        return done
+
+    used = take_snapshot(job)
+    expected = _outcomes(done)
+    advice = (
+        f"the job keeps state in {', '.join(changed[:_MAX_NAMED_VARIABLES])}, but any call may run "
+        "in another process: pass data only in `about` and in the results"
+    )
+    in_one_process = partial(run, lambda: None)  # as for a second upload
+    in_new_processes = partial(run, initial.restore)
+    final = initial
     try:
-        done = run(note_changes)
-        if changed:
-            used = take_snapshot(job)
-            expected = _outcomes(done)
-            advice = (
-                f"the job keeps state in {', '.join(changed[:_MAX_NAMED_VARIABLES])}, but any call may run "
-                "in another process: pass data only in `about` and in the results"
-            )
-            in_one_process = partial(run, lambda: None)
-            differing = _repeat(in_one_process, expected, advice)  # as for a second upload
-            if not differing:
-                initial.restore()
-                differing = _repeat(
-                    partial(run, initial.restore), expected, advice
-                )  # a process for each call
-            if differing and not initial.opaque:
-                # What differs in an exact repetition too has another cause, such as a time in the output.
-                initial.restore()
-                unsteady = _repeat(in_one_process, expected, advice)
-                differing = [method for method in differing if method not in unsteady]
-            if differing:
-                raise ContractError(
-                    f"{differing[0]}() gave different results for the same arguments; {advice}"
-                )
-            final = used
+        differing = _repeat(in_one_process, expected, advice)
+        if not differing:
+            initial.restore()
+            differing = _repeat(in_new_processes, expected, advice)
+        if differing and not initial.opaque:
+            # What differs in an exact repetition too has another cause, such as a time in the output.
+            initial.restore()
+            unsteady = _repeat(in_one_process, expected, advice)
+            differing = [method for method in differing if method not in unsteady]
+        if differing:
+            raise ContractError(f"{differing[0]}() gave different results for the same arguments; {advice}")
+        final = used
     finally:
         final.restore()
     return done
@@ -142,12 +148,16 @@ class _MappedSlice(ByteSlice, frozen=True):
         return memoryview(super().read(index))
 
 
-def _run(job: Job, upload: Path, folder: Path, chunk_size: int, after_call: Callable[[], None]) -> LocalRun:
-    """Make the engine's calls in their order. ``folder`` is emptied, and then gets their files."""
+def _run(
+    job: Job, upload: Path, folder: Path, chunk_size: int, state_size: int, between_calls: Callable[[], None]
+) -> LocalRun:
+    """Make the engine's calls in their order. ``folder`` is emptied, and then gets their files.
+
+    ``between_calls`` looks at ``state_size`` values. If they are many, it is called after only some tasks.
+    """
 
     def perform(call: Call[CallResult]) -> CallResult:
         encoded = call.answers.dump_json(call.perform(job, None))
-        after_call()
         answer: CallResult = call.answers.validate_json(encoded)
         return answer
 
@@ -159,7 +169,9 @@ def _run(job: Job, upload: Path, folder: Path, chunk_size: int, after_call: Call
 
     shutil.rmtree(folder, ignore_errors=True)
     array = folder / "array"
-    plan = perform(Cut(job=job.name, source=upload, array=array, chunk_size=chunk_size))
+    # 16.0 passed any chunk_size on, including a float.
+    plan = perform(Cut.model_construct(job=job.name, source=upload, array=array, chunk_size=chunk_size))
+    between_calls()
     file = upload if plan.in_source else array
     check_ranges(file, plan.pieces)
     # A piece's type depends on its size. With both types, a small input finds the mistakes of a large one.
@@ -170,18 +182,22 @@ def _run(job: Job, upload: Path, folder: Path, chunk_size: int, after_call: Call
     results: dict[str, list[bytes]] = {}
     given = EMPTY
     last: list[ByteSlice] = []
+    stride = 1 + len(parts) * state_size // _MAX_COMPARISONS
     for phase in plan.phases:
-        mapped = [
-            compute(Map, f"{phase}.{index}", phase=phase, piece=part, given=given)
-            for index, part in enumerate(parts)
-        ]
+        mapped = []
+        for index, part in enumerate(parts):
+            mapped.append(compute(Map, f"{phase}.{index}", phase=phase, piece=part, given=given))
+            if index % stride == 0 or index == len(parts) - 1:
+                between_calls()
         results[phase] = [bytes(result.read()) for result in mapped]
         if phase == plan.phases[0]:
             given = compute(Reduce, "reduced", results=mapped)
+            between_calls()
         else:
             last = mapped
     out = folder / f"out{plan.extension}"
     perform(Finish(job=job.name, given=given, results=last, about=plan.about, out=out))
+    between_calls()
     split = Split([Piece(*piece) for piece in plan.pieces], plan.about, plan.in_source)
     return LocalRun(split, results, bytes(given.read()), out)
 

@@ -1,14 +1,18 @@
 """These tests check that ``run_locally`` passes correct jobs, and explains the mistakes of the others."""
 
+from unittest import mock
+
 import pytest
 
-from app.jobs import _contract, run_locally
+from app.jobs import _contract, _job_state, run_locally
+from app.jobs.job import Unusable
 from app.mapreduce.records import RECORD_CHILDREN
 from app.zookeeper.client import MAX_ZNODE_BYTES
 from app.zookeeper.znode_parsing import MAX_INTEGER
 from tests.app.jobs.job_table import ANSWER, REFUSED, RIGHT, STATEFUL, Row, local_output
 
 MISTAKEN = REFUSED | STATEFUL
+LARGE_TABLE = "    table = dict.fromkeys(range(100_000))"
 
 
 @pytest.mark.parametrize("title", RIGHT)
@@ -46,6 +50,45 @@ def test_a_job_that_records_its_calls_has_those_of_one_run(tmp_path):
     job = Row("records", body, "").load(tmp_path)
     local_output(job, tmp_path)
     assert job.calls == ["count"] * 4
+
+
+def test_a_job_that_refuses_its_input_keeps_the_record_of_its_calls(tmp_path):
+    body = "    calls = []\n    def check(self, source): self.calls.append('check'); raise Unusable('no')"
+    job = Row("refuses", body, "").load(tmp_path)
+    with pytest.raises(Unusable):
+        local_output(job, tmp_path)
+    assert job.calls == ["check"]
+
+
+def test_a_mock_sees_the_calls_of_one_run(tmp_path):
+    job = RIGHT["plain"].load(tmp_path)
+    with mock.patch.object(job, "reduce", wraps=job.reduce) as reduce:
+        local_output(job, tmp_path)
+    reduce.assert_called_once()
+
+
+def test_a_large_table_is_not_compared_after_every_task(tmp_path):
+    job = Row("looks_up", LARGE_TABLE, "").load(tmp_path)
+    changes = _job_state.Snapshot.changes
+    with mock.patch.object(_job_state.Snapshot, "changes", autospec=True, side_effect=changes) as comparison:
+        done = run_locally(job, tmp_path / "text.txt", tmp_path / "run", chunk_size=10)
+    assert comparison.call_count < len(done.split.pieces) / 10
+
+
+def test_state_beside_a_large_table_is_found(tmp_path):
+    body = f"""{LARGE_TABLE}
+    total = 0
+    def map(self, phase, piece, *_): self.total += lines(piece); return b''
+    def reduce(self, *_): total, self.total = self.total, 0; return b'%d' % total"""
+    job = Row("adds_up", body, "").load(tmp_path)
+    with pytest.raises(ValueError, match=r"keeps state in self\.total"):
+        run_locally(job, tmp_path / "text.txt", tmp_path / "run", chunk_size=10)
+
+
+def test_the_chunk_size_may_be_a_float(tmp_path):
+    body = "    def split(self, source, array, size): return cut(source, int(size))"
+    job = Row("rounds", body, "").load(tmp_path)
+    assert len(run_locally(job, tmp_path / "text.txt", tmp_path / "run", 4001 / 2).split.pieces) == 3
 
 
 def test_only_the_array_and_the_output_remain(tmp_path):
