@@ -84,6 +84,14 @@ time.sleep(0.1)
 logging.error("written")
 print(os.path.getsize(file["filename"]))
 """,
+    "logging_shutdown": """
+from logging.handlers import MemoryHandler
+logging.basicConfig(handlers=[MemoryHandler(10, target=logging.StreamHandler(sys.stdout))])
+logging.warning(sys.argv[1])
+time.sleep(0.1)
+logging.shutdown()
+print("has shut down")
+""",
     "logger_of_a_library": """
 import kazoo.client
 logging.getLogger("kazoo").setLevel("INFO" if sys.argv[1] == "one" else "ERROR")
