@@ -2,6 +2,7 @@
 
 import importlib.util
 import re
+import shutil
 import sys
 from collections import Counter
 
@@ -9,7 +10,8 @@ import pytest
 
 from proof.mutants import EXERCISES, TOP, apply, catalogue, copy_source_tree
 from proof.simulation import COURSE_WORKLOADS, WORKLOADS
-from tests.commands import python
+from tests.commands import ended, python
+from tests.prerequisites import require_program
 from tests.user_files import user_modules
 
 USER_MODULES = user_modules()
@@ -60,6 +62,25 @@ def test_no_mutant_uses_an_undefined_name(as_it_is, tmp_path):
     rules = "F821,F822,F823"
     found = python("-m", "ruff", "check", "--isolated", "--no-cache", "--select", rules, tmp_path)
     assert found.returncode == 0, found.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "tool", [("git", "apply"), ("patch", "--force", "-p1", "--input")], ids=["git", "patch"]
+)
+def test_the_usual_tools_apply_and_undo_every_mutant(tool, as_it_is, tmp_path):
+    require_program(tool[0])
+    for mutant in MUTANTS:
+        ours = tmp_path / mutant.world / mutant.name / "ours"
+        theirs = ours.with_name("theirs")
+        changed = patched(mutant, as_it_is, ours)
+        shutil.copytree(ours, theirs)
+        for options, expected in (["-R"], as_it_is), ([], ours):
+            process = ended(*tool, mutant.patch, *options, cwd=theirs)
+            advice = f"give each change in {mutant.patch} a line of context on both sides"
+            assert process.returncode == 0, f"{process.stdout}{process.stderr}{advice}"
+            for name in changed:
+                assert (theirs / name).read_bytes() == (expected / name).read_bytes(), advice
 
 
 def patched(mutant, tree, to):
