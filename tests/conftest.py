@@ -63,7 +63,7 @@ STEADY_SESSION_S = 10.0
 def pytest_configure(config: pytest.Config) -> None:
     """Add the plugins, and choose the Hypothesis profile, which --hypothesis-profile overrides later."""
     usual_profile = "few" if parts.is_fast_run(config) else "many"
-    settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", usual_profile))
+    settings.load_profile(os.environ.get("TEST_EXAMPLES", usual_profile))
     config.pluginmanager.register(scheduling)
     # The fixture's second pytest process has its own time limit, and its time already counts for its parent.
     if config.pluginmanager.has_plugin(SERVER_PLUGIN):

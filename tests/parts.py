@@ -3,7 +3,7 @@
 Plain ``pytest`` runs the fast tests of the template, and so does ``pytest .`` in the project's folder.
 ``--part NAME`` runs all tests of one part. A run that names files, or selects tests with ``-m`` or ``-k``, is
 not limited to a part. ``--lf`` and ``--ff`` add the last failures of every part to a plain run.
-The tests of a plain run have the marker ``by_default``, so that CI can run the others after ``make test``.
+``-m by_default`` selects the tests of a plain run, so that CI can run the others after ``make test``.
 
 PYTEST_DONT_REWRITE: other modules import this one before pytest registers it.
 """
@@ -93,7 +93,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Apply the setting ``fast_only``, before other plugins ask whether this is a fast run."""
-    config.addinivalue_line("markers", "by_default: added to each test that plain pytest and `make test` run")
+    config.addinivalue_line("markers", "by_default: selects the tests that plain pytest and `make test` run")
     if config.getini("fast_only") and not is_plain_run(config) and not config.option.markexpr:
         config.option.markexpr = "not slow"
 
@@ -101,7 +101,7 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(trylast=True)
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
     """Say what a plain run has left out."""
-    if is_plain_run(config) and not _added_failures(config):
+    if is_plain_run(config) and not _added_failures(config) and not config.option.collectonly:
         terminalreporter.write_line(
             "Left out: the slow tests, and the tests of the teaching kit, the fixture,"
         )
@@ -129,9 +129,15 @@ def pytest_itemcollected(item: pytest.Item) -> None:
         item.add_marker("slow")
     elif item.get_closest_marker("slow"):
         item.add_marker("whole")
-    is_template = part_of(Path(item.nodeid.partition("::")[0])) == "template"
-    if is_template and not (item.get_closest_marker("slow") or item.get_closest_marker("browser")):
+    # -k also searches the names of markers, so `-k fault` would match every test that has this one.
+    if "by_default" in item.config.option.markexpr and _runs_by_default(item):
         item.add_marker("by_default")
+
+
+def _runs_by_default(item: pytest.Item) -> bool:
+    """Return whether this is a fast test of the template that needs no browser."""
+    is_template = part_of(Path(item.nodeid.partition("::")[0])) == "template"
+    return is_template and not (item.get_closest_marker("slow") or item.get_closest_marker("browser"))
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -141,7 +147,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     kept = []
     deselected = []
     for item in items:
-        is_kept = item.get_closest_marker("by_default") or _has_failed(item)
+        is_kept = _runs_by_default(item) or _has_failed(item)
         (kept if is_kept else deselected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = kept

@@ -71,6 +71,11 @@ def test_a_keyword_selects_from_all_parts(selected):
     assert set(selected("-k", "test_slow")) == {(folder, "slow") for folder in SAMPLE_FOLDERS}
 
 
+def test_a_keyword_does_not_match_the_marker_of_a_plain_run(project):
+    options = ("--collect-only", "-q", "--disable-plugin-autoload", "-k", "fault")
+    assert python("-m", "pytest", *options, cwd=project).returncode == pytest.ExitCode.NO_TESTS_COLLECTED
+
+
 def test_all_tests_of_a_named_folder_run(selected):
     assert [name for _, name in selected("tests/docs")] == ["fast", "page", "slow", "old_marker"]
 
@@ -106,6 +111,12 @@ def test_make_test_installs_the_development_packages_only_for_a_selection(select
 def test_a_plain_run_ends_by_naming_the_command_for_all_tests(project):
     output = python("-m", "pytest", "--disable-plugin-autoload", "--disable-warnings", cwd=project).stdout
     assert "make test-all" in output.splitlines()[-2]
+
+
+def test_a_list_of_the_tests_has_no_advice(project):
+    options = ("--collect-only", "-q", "--disable-plugin-autoload", "--disable-warnings")
+    output = python("-m", "pytest", *options, cwd=project).stdout
+    assert all("::" in line for line in output.splitlines()[:-2])
 
 
 FAILING = "import pytest\n@pytest.mark.slow\ndef test_failing(): assert False\ndef test_other(): pass\n"
