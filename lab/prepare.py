@@ -160,7 +160,8 @@ def _add_project_to_path(venv: Path) -> None:
     The .pth file is ASCII, because Python 3.11 reads it in the encoding of the locale.
     """
     for site in [*venv.glob("lib/python*/site-packages"), *venv.glob("Lib/site-packages")]:
-        if TOP in site.resolve().parents:
+        # Python would resolve a relative path without following the links in `site`.
+        if TOP in site.resolve().parents and site.absolute() == site.resolve():
             line = os.path.relpath(TOP, site.resolve())
         else:
             line = f"import os, sys; sys.path.append(os.fsdecode({os.fsencode(TOP)!r}))"

@@ -81,6 +81,15 @@ def test_an_environment_elsewhere_finds_a_project_with_an_accent(make_setup, tmp
     assert used_after_activation(tmp_path / "venv")[1] == os.fspath(top / "app.py")
 
 
+def test_an_environment_behind_a_link_finds_the_project(make_setup, tmp_path):
+    top = tmp_path / "course"
+    create_project(top, top / "environments" / "newest")
+    (top / ".venv").symlink_to("environments/newest")
+    make_setup(top, top / ".venv")
+    process = ended(prepare.python_of(top / ".venv"), "-I", "-c", "import app; print(app.__file__)")
+    assert process.stdout.strip() == os.fspath(top / "app.py")
+
+
 def test_make_check_reports_a_moved_environment(make_setup, tmp_path):
     create_project(tmp_path / "course", tmp_path / "old")
     make_setup(tmp_path / "course", tmp_path / "old")
