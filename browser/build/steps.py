@@ -102,7 +102,7 @@ def _built_in_steps(chapter: Chapter, part: str, record: Callable[[str], Recordi
             replay, output = comparison_data(patched.trace, unchanged.trace, tuple(table["labels"])), ""
         else:
             continue
-        pause = None if key is None else pause_at(replay, key, table.get("pause"))
+        pause = None if key is None else _pause_or_warn(replay, key, table.get("pause"))
         yield Step(table["title"], table["text"], questions.get(key), replay, output, pause)
 
 
@@ -125,14 +125,23 @@ def step_id(title: str) -> str:
     return "step-" + "-".join(re.findall(r"[a-z0-9]+", title.lower()))
 
 
+def _pause_or_warn(replay: Mapping[str, Any], question: str, words: str | None) -> dict[str, int]:
+    """A release may reword the sentences of a replay, and a course for an earlier one must still build."""
+    try:
+        return pause_at(replay, question, words)
+    except BuildError as error:
+        print(f"make site: {error}, so it pauses at the first fault: correct `pause`", file=sys.stderr)
+        return pause_at(replay, question)
+
+
 def pause_at(replay: Mapping[str, Any], question: str, words: str | None = None) -> dict[str, int]:
     """Return the indexes of the scene and of its step that are shown while a question is asked.
 
     Args:
         replay: The viewer's data.
         question: The question's key. Its scene is the one with this id, or else the first one.
-        words: The step is the first whose sentence contains these words. By default it is the first fault,
-            or else the start of the scene.
+        words: The step is the first whose sentence contains these words, with or without quotation marks.
+            By default it is the first fault, or else the start of the scene.
 
     Raises:
         BuildError: No sentence contains the words.
@@ -145,7 +154,7 @@ def pause_at(replay: Mapping[str, Any], question: str, words: str | None = None)
     for part in scene["parts"]:
         unpacked = json.loads(zlib.decompress(b64decode(part))) if isinstance(part, str) else part
         for number, step in enumerate(unpacked["steps"], unpacked["first"]):
-            if words in step["text"]:
+            if words.replace('"', "") in step["text"].replace('"', ""):
                 return {"scene": index, "step": number}
     raise BuildError(f"chapters.toml pauses {question!r} at {words!r}, which no step of its replay says")
 

@@ -79,7 +79,7 @@ def test_a_course_module_is_titled_by_its_claim(claim, title, summary, module):
 def two_scenes(faults=()):
     """A replay whose second scene has two parts, the last of them compressed."""
     last = base64.b64encode(zlib.compress(b'{"first": 2, "steps": [{"text": "Bob reads."}]}')).decode()
-    parts = [{"first": 0, "steps": [{"text": "Start."}, {"text": "Ada reads."}]}, last]
+    parts = [{"first": 0, "steps": [{"text": "Start."}, {"text": 'Ada reads "red".'}]}, last]
     return {"scenes": [{"id": "other"}, {"id": "asked", "faults": faults, "parts": parts}]}
 
 
@@ -88,6 +88,15 @@ def two_scenes(faults=()):
 )
 def test_a_question_pauses_at_its_words_or_else_at_the_first_fault(words, faults, step):
     assert steps.pause_at(two_scenes(faults), "asked", words) == {"scene": 1, "step": step}
+
+
+def test_a_pause_need_not_quote_a_value():
+    assert steps.pause_at(two_scenes(), "asked", "reads red") == {"scene": 1, "step": 1}
+
+
+def test_a_course_whose_pause_was_reworded_gets_a_warning_and_the_first_fault(capsys):
+    assert steps._pause_or_warn(two_scenes([2]), "asked", "Carol") == {"scene": 1, "step": 2}
+    assert "'Carol'" in capsys.readouterr().err
 
 
 def test_a_pause_that_the_replay_does_not_have_fails_the_build():
