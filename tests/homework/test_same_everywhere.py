@@ -35,6 +35,7 @@ CHOICES_OF_UTF8 = {
     "detached": "sys.stdout = codecs.getwriter('utf-8')(sys.stdout.detach())",
     "reopened": "sys.stdout = open(sys.stdout.fileno(), 'w', encoding='utf-8', closefd=False)",
     "reconfigured": "sys.stdout.reconfigure(encoding='utf-8')",
+    "named": "if sys.stdout.name == '<stdout>': sys.stdout.reconfigure(encoding='utf-8')",
     "input": "sys.stdin = io.TextIOWrapper(sys.stdin.buffer, encoding='utf-8')",
 }
 

@@ -14,6 +14,8 @@ from contextlib import contextmanager
 class _Nowhere(io.BytesIO):
     """A stream that is empty at first, and whose contents nobody sees."""
 
+    name = os.devnull
+
     def close(self) -> None:
         """Stay open, because the submission may still have another wrapper of this stream."""
 
