@@ -28,6 +28,18 @@ def failures(folder):
     return run_pytest(folder, "test_project.py", "--zookeeper", "simulated")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("top", "file"), [("[2026] week 10", "test_own.py"), ("course", "[old]/test_own.py")]
+)
+def test_the_path_of_a_test_may_have_square_brackets(top, file, tmp_path):
+    folder = new_folder(tmp_path / top)
+    (folder / file).parent.mkdir(exist_ok=True)
+    (folder / file).write_text("def test_own(zookeeper): assert zookeeper.client().create('/x')")
+    options = (".", "--ignore", "installed", "--zookeeper", "simulated", "--zookeeper-seeds", "1")
+    assert run_pytest(folder, *options) == {"test_own": None}
+
+
 @pytest.mark.parametrize("place", student_project.STARTERS)
 def test_a_bug_outside_the_tests_own_thread_fails_the_test(failures, place):
     assert "NameError" in failures[f"test_typo[{place}]"]
