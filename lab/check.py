@@ -113,8 +113,8 @@ def check_packages(venv: Path | None) -> CheckResult:
         if prepare.is_up_to_date(venv, "all"):
             return CheckResult("packages", f"all installed in {venv}")
         if _has_moved(venv):
-            remedy = f"run `{command_hint('setup')}`, which updates its paths"
-            return CheckResult("packages", f"{venv} was created in another folder", remedy)
+            remedy = f"run `{command_hint('setup')}`, which updates the paths"
+            return CheckResult("packages", f"{venv} has wrong paths, as after a move", remedy)
         demos = f"only the packages for the demos are installed in {venv}"
         finding = demos if prepare.is_up_to_date(venv, "demo") else "not yet installed"
         return CheckResult(

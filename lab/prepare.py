@@ -105,7 +105,11 @@ def main(argv: list[str]) -> int:
             with (TOP / LISTS[0]).open() as requirements:
                 lock_exclusively(requirements.fileno())
                 prepare(venv, wanted)
-    except (SetupError, OSError) as error:  # such as a folder that belongs to root
+    except PermissionError as error:
+        owner = f"sudo chown -R $USER {shlex.quote(str(TOP))}"
+        say(f"{error}: if you have run make with sudo, take the files back with `{owner}`")
+        return 2
+    except (SetupError, OSError) as error:
         say(str(error))
         return 2
     return 0
@@ -121,11 +125,16 @@ def prepare(venv: Path, wanted: str) -> None:
     """
     if is_up_to_date(venv, wanted):
         return
+    if os.name != "nt" and os.pathsep in str(venv.resolve()):
+        raise SetupError(
+            f"Python allows no colon in the path of a virtual environment, and this is {venv.resolve()}: "
+            "rename the folder that has the colon"
+        )
     python = python_of(venv)
     version, made_for = version_of(python), made_for_version(venv)
     if made_for and made_for != version:
         say(
-            f"{venv} was created for Python {format_version(made_for)}, which is no longer available; "
+            f"{venv} was created for Python {format_version(made_for)}, which it can no longer start; "
             "creating it again"
         )
         shutil.rmtree(venv)
@@ -140,12 +149,14 @@ def prepare(venv: Path, wanted: str) -> None:
             "delete that folder, then run the command again"
         )
     _add_project_to_path(venv)
-    if _has_moved(venv):
-        say(f"{venv} was created in another folder; updating its paths")
+    if made_for == version and _has_moved(venv):
+        say(f"{venv} has wrong paths, as after a move; updating them")
         _update_paths(venv)
     what = "the scripts' packages" if wanted == "demo" else SETS[wanted][-1]
     say(f"installing {what} into {venv}: up to {MEGABYTES[wanted]} MB to download")
     install(python, wanted)
+    if _has_moved(venv):  # pip's commands do not work in a folder such as "Save $5"
+        _update_paths(venv)
     if missing := missing_modules(python, wanted):
         raise SetupError(
             f"{venv} still lacks {missing}, although pip reported no error: delete that folder, then run "
@@ -193,9 +204,10 @@ def _commands_of_another_folder(venv: Path) -> list[Path]:
         if launcher is None:
             continue
         python = os.fsdecode(launcher["plain"] or launcher["quoted"])
-        if python.startswith(("'", '"')):
+        is_expanded = python.startswith('"') and re.search(r'[$`\\]|.".', python)  # by the shell
+        if python.startswith(("'", '"')) and not is_expanded:
             python = shlex.split(python)[0]
-        if Path(python).parent.resolve() != command.parent.resolve():
+        if is_expanded or Path(python).parent.resolve() != command.parent.resolve():
             found.append(command)
     return found
 
@@ -207,7 +219,13 @@ def _update_paths(venv: Path) -> None:
     for command in _commands_of_another_folder(venv):
         command.write_bytes(launcher + _LAUNCHER.sub(b"", command.read_bytes(), count=1))
     if why := output_if_failed([python, "-I", "-c", _WRITE_ACTIVATE_SCRIPTS, str(venv.resolve())]):
-        raise SetupError(f"cannot update {venv} ({why[-1]}): delete that folder, then run the command again")
+        raise SetupError(f"cannot update {venv} ({why[-1]}): delete {venv}, then run the command again")
+    # Older releases of Python write the path in double quotes, in which the shell expands a "$".
+    activate = venv / "bin" / "activate"
+    path = str(venv.resolve())
+    activate.write_bytes(
+        activate.read_bytes().replace(os.fsencode(f'"{path}"'), os.fsencode(shlex.quote(path)))
+    )
 
 
 def lock_exclusively(file: int) -> None:

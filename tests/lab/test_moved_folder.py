@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 import zipfile
+from unittest.mock import Mock
 
 import pytest
 
@@ -72,6 +73,30 @@ def test_the_commands_use_the_new_folder(old, new, how, make_setup, tmp_path):
 
     assert used_after_activation(new / ".venv") == [os.fspath(new / ".venv"), os.fspath(new / "app.py")]
     assert prepare.is_up_to_date(new / ".venv", "all")
+
+
+@pytest.mark.parametrize("name", ["Save $5 a week", 'my `best` "copy"'])
+def test_the_commands_work_in_a_folder_whose_name_a_shell_would_expand(name, make_setup, tmp_path):
+    top = tmp_path / name
+    create_project(top, top / ".venv")
+
+    make_setup(top, top / ".venv")
+
+    assert used_after_activation(top / ".venv") == [os.fspath(top / ".venv"), os.fspath(top / "app.py")]
+    assert prepare.is_up_to_date(top / ".venv", "all")
+
+
+def test_a_move_into_a_folder_with_a_colon_is_refused_with_its_remedy(make_setup, tmp_path, capsys):
+    create_project(tmp_path / "course", tmp_path / "course" / ".venv")
+    top = (tmp_path / "course").rename(tmp_path / "CS 6381: systems")
+    assert prepare.main([str(top / ".venv"), "all"]) == 2
+    assert "rename the folder" in capsys.readouterr().err
+
+
+def test_an_environment_of_another_user_is_refused_with_its_remedy(monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr(prepare, "prepare", Mock(side_effect=PermissionError(13, "Permission denied")))
+    assert prepare.main([str(tmp_path / ".venv"), "all"]) == 2
+    assert "chown" in capsys.readouterr().err
 
 
 def test_an_environment_elsewhere_finds_a_project_with_an_accent(make_setup, tmp_path):
