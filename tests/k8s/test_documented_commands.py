@@ -183,7 +183,7 @@ def test_documented_image_name_matches_the_deployment(command):
     }
 
 
-@pytest.mark.parametrize("path", sorted(K8S.rglob("*.yaml")), ids=lambda path: path.name)
+@pytest.mark.parametrize("path", sorted(K8S.rglob("[!.]*.yaml")), ids=lambda path: path.name)
 def test_every_file_that_a_manifest_names_exists(path):
     text = path.read_text(encoding="utf-8")
     for name in re.findall(r"\b(?:app|k8s|overlays|hardening)/[\w/-]+(?:\.(?:py|yaml))?", text):

@@ -28,7 +28,8 @@ from tests.k8s.manifests import (
     workloads,
 )
 
-APP_CODE = "\n".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "app").rglob("*.py")))
+APP_FILES = sorted((ROOT / "app").rglob("[!.]*.py"))  # a copy from macOS may have binary files named ._*
+APP_CODE = "\n".join(path.read_text(encoding="utf-8") for path in APP_FILES)
 # Set by the elected pod itself, so that no template has it.
 GIVEN_LATER = {"role": "master"}
 
@@ -264,7 +265,7 @@ def test_role_grants_exactly_the_requests_that_the_code_makes(objects):
 
 
 def test_only_the_label_module_calls_the_kubernetes_api():
-    code = {path: path.read_text(encoding="utf-8") for path in (ROOT / "app").rglob("*.py")}
+    code = {path: path.read_text(encoding="utf-8") for path in APP_FILES}
     users = [path for path, text in code.items() if re.search(r"/api/v1|/apis/", text)]
     assert users == [ROOT / "app/cluster/master_label.py"]
 

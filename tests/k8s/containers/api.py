@@ -7,6 +7,7 @@ what k8s/rbac.yaml allows.
 import json
 import shutil
 import ssl
+import sys
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -46,6 +47,11 @@ class Api(ThreadingHTTPServer):
         self._secure(address_in_certificate or address, kind)
         self._thread = threading.Thread(target=self.serve_forever, daemon=True)
         self._thread.start()
+
+    def handle_error(self, request, client_address):
+        """Print no traceback if a client refuses the certificate, which some tests expect."""
+        if not isinstance(sys.exception(), ssl.SSLError | ConnectionError):
+            super().handle_error(request, client_address)
 
     def _secure(self, address, kind):
         ca, certificate, key = certificates.make(self.folder.parent / "certificates", address, kind)
