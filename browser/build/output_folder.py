@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from app._project.toml_files import TomlError
+from proof.mutants import PatchError
 
 MINIMUM_NODE = 18  # "engines" in the package.json of both Pyodide and esbuild
 
@@ -25,6 +26,8 @@ def try_build(build: Callable[[], None]) -> str | None:
         return f"{program} failed with exit status {error.returncode}; see its message above"
     except (BuildError, TomlError, OSError) as error:
         return str(error)
+    except PatchError as error:
+        return str(error).partition("\n")[0].removesuffix(".")  # the other lines quote the patch
     return None
 
 

@@ -162,8 +162,8 @@ def apply(patch: Path, tree: Path) -> list[str]:
             text = patched(target.read_text(encoding="utf-8"), hunks)
         except Mismatch as mismatch:
             raise PatchError(
-                f"{patch.name}: these lines must occur once in {name}, "
-                f"but occur {mismatch.count} times:\n{mismatch.old}{_remedy(patch)}"
+                f"{patch.name} does not match {name}. {_remedy(patch)}\n"
+                f"These lines must occur once, but occur {mismatch.count} times:\n{mismatch.old}"
             ) from mismatch
         target.write_text(text, encoding="utf-8")
         changed.append(name)
@@ -185,7 +185,7 @@ def _remedy(patch: Path) -> str:
             return f"If it is a copy from an earlier release, use docs/exercises/{name}.patch instead."
     return (
         f"If the code has changed, as by a rename, make the same change in the lines of {patch}. "
-        "To write the patch again, commit your work, add the bug by hand, and run "
+        "Or write the patch again: commit your work, add the bug by hand, and run "
         "`git diff`. Undo the bug, and replace the patch's diff with the new one. "
         "Keep the text above the diff, which states the broken guarantee."
     )

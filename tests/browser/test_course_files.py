@@ -5,6 +5,8 @@ import shutil
 import pytest
 
 from browser.build import _course_files, chapters, preview
+from browser.build.output_folder import try_build
+from proof import mutants
 
 
 @pytest.fixture
@@ -42,6 +44,14 @@ def test_a_mistake_gets_one_line_that_names_the_file(name, old, new, cause, cour
     (line,) = capsys.readouterr().err.splitlines()
     assert name in line
     assert cause in line
+
+
+def test_an_outdated_patch_gets_one_line_with_its_remedy(tmp_path):
+    (tmp_path / "module.py").write_text("VALUE = 1\n")
+    patch = tmp_path / "mine.patch"
+    patch.write_text("--- a/module.py\n+++ b/module.py\n@@ -1 +1 @@\n-EARLIER = 1\n+VALUE = 2\n")
+    (line,) = try_build(lambda: mutants.apply(patch, tmp_path)).splitlines()
+    assert f"make the same change in the lines of {patch}" in line
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])

@@ -82,7 +82,7 @@ def test_shell_blocks_have_no_comments_or_placeholders(page):
 def test_the_documented_exercise_diffs_match_their_patches():
     page = PAGE.read_text(encoding="utf-8")
     assert all(f"docs/exercises/{patch.stem}.txt" in page for patch in ROOT.glob("docs/exercises/*.patch"))
-    assert regenerated(page) == page, "stale: python -m docs.generate.diffs"
+    assert regenerated(page) == page, "out of date: run `python -m docs.generate.diffs`"
     assert "eol=lf" in (ROOT / ".gitattributes").read_text()  # `patch` needs LF, even on Windows
     assert regenerated(page.replace("N, W, R = 5, 2, 2", "N, W, R = 5, 1, 1")) == page
 

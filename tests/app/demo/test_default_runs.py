@@ -44,7 +44,7 @@ def test_the_docs_show_the_same_act_titles(demo, default_run):
     played = default_run(demo).played
     shown = [act[0] for act in acts_in(page.text)]
     titles = [act[0].replace(" in two processes", "") for act in played.acts]  # the page's run is simulated
-    assert shown == titles, "stale: python -m docs.generate.outputs"
+    assert shown == titles, "out of date: run `python -m docs.generate.outputs`"
 
 
 @pytest.mark.slow

@@ -18,4 +18,4 @@ def test_each_hunk_names_the_line_at_which_it_applies(patch):
         numbers, *lines = hunk.splitlines()
         old = "".join(f"{line[1:]}\n" for line in lines if not line.startswith("+"))
         line = source[: source.index(old)].count("\n") + 1
-        assert int(numbers.partition(",")[0]) == line, "stale: python -m docs.generate.diffs"
+        assert int(numbers.partition(",")[0]) == line, "out of date: run `python -m docs.generate.diffs`"

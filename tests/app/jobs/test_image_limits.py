@@ -71,13 +71,13 @@ def test_pictures_page_matches_the_result_for_every_kind():
     assert set(outcomes) == {"exact", "refused"}
     assert outcomes.count("exact") == 1878
     tables = pictures.tiff_tables(found)
-    assert pictures.regenerated(page, tables) == page, "stale: python -m docs.generate.pictures"
+    assert pictures.regenerated(page, tables) == page, "out of date: run `python -m docs.generate.pictures`"
 
 
 def test_pictures_page_lists_the_metadata_that_is_kept():
     page = pictures.PAGE.read_text(encoding="utf-8")
     assert pictures.regenerated(page, pictures.metadata_table()) == page, (
-        "stale: python -m docs.generate.pictures"
+        "out of date: run `python -m docs.generate.pictures`"
     )
 
 
