@@ -201,7 +201,7 @@ def ending(kind, content, folder):
     source.write_bytes(content)
     try:
         # run_locally would search the same job for state thousands of times.
-        done = _run(JOB, source, folder / "run", 16, after_call=lambda: None)
+        done = _run(JOB, source, folder / "run", 16, state_size=0, between_calls=lambda: None)
         output = tifffile.imread(done.out).reshape(HEIGHT, WIDTH, -1)
     except Unusable as error:
         return Ending("refused" if "is not supported" in str(error) else "called damaged")
