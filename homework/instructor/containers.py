@@ -7,6 +7,7 @@ is written to forge its own score, or against a vulnerability in the kernel or i
 
 import io
 import os
+import shlex
 import socket
 import tarfile
 import threading
@@ -169,7 +170,8 @@ def _require_image(engine: DockerClient) -> None:
     except ImageNotFound as error:
         # In such a terminal, a build would go to minikube's engine, which does not grade.
         reset = "eval $(minikube docker-env -u); " if os.environ.get("MINIKUBE_ACTIVE_DOCKERD") else ""
-        build = f'{reset}docker build -t {IMAGE} "{TOP}"'
+        folder = f'"{TOP}"' if os.name == "nt" else shlex.quote(str(TOP))
+        build = f"{reset}docker build -t {IMAGE} {folder}"
         raise UnavailableError(
             f"the image {IMAGE} is missing: build it with `{build}`. {_ALTERNATIVE}"
         ) from error

@@ -2,6 +2,7 @@
 
 import csv
 import re
+import shlex
 import zipfile
 from contextlib import closing, nullcontext
 from pathlib import Path
@@ -194,7 +195,8 @@ def test_missing_docker_names_the_alternative(missing, monkeypatch, capsys):
 def test_the_build_hint_switches_away_from_minikubes_docker(monkeypatch):
     monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
     engine = MagicMock(**{"images.get.side_effect": ImageNotFound("none")})
-    with pytest.raises(UnavailableError, match=rf'eval ..minikube docker-env -u.; docker build .*"{ROOT}"'):
+    folder = re.escape(shlex.quote(str(ROOT)))
+    with pytest.raises(UnavailableError, match=rf"eval ..minikube docker-env -u.; docker build .* {folder}`"):
         containers._require_image(engine)
 
 

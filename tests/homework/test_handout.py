@@ -24,8 +24,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 TUTORIAL = "docs/tutorial.md"
 NEEDS_A_CLUSTER = ("minikube ", "kubectl ", "docker ", "eval ")
 # The tests' own virtual environment takes the place of the one that make would install.
-# The path is quoted twice: for the shell that starts make, and for the shell of a recipe.
-MAKE = f"make -s -o ready-demo -o ready-all PY={shlex.quote(shlex.quote(sys.executable))}"
+# The path is quoted three times: for the shell of a recipe, for make, and for the shell that starts make.
+PY = shlex.quote(shlex.quote(sys.executable).replace("$", "$$"))
+MAKE = f"make -s -o ready-demo -o ready-all PY={PY}"
 LINK = re.compile(r"!?\[([^]\[]+)\]\(([^)#\s:]*)(?:#([^)\s]*))?\)")
 
 
@@ -40,7 +41,7 @@ def typed(command, handout, keys="", **variables):
     """Run a command in the handout, as in a terminal with an activated environment. Return its output."""
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
     environment = surroundings("PYTHONPATH", "PYTEST_ADDOPTS", "TEST_TIMES") | {"PATH": path} | variables
-    line = re.sub(r"\bmake(?= )", MAKE, command)
+    line = re.sub(r"\bmake(?= )", lambda _: MAKE, command)
     process = ended("sh", "-c", line, cwd=handout, env=environment, input=keys, timeout=500)
     assert process.returncode == 0, f"{command}\n{process.stdout[-2000:]}{process.stderr[-2000:]}"
     return process.stdout

@@ -63,7 +63,7 @@ def test_an_interrupted_run_leaves_no_process_behind(tmp_path):
 
 def workers_of(parent):
     """Return the pids of a run's workers. They are its grandchildren, because it starts its own servers."""
-    found = ended("ps", "-eo", "pid=,ppid=,args=", check=True).stdout.splitlines()
+    found = ended("ps", "axww", "-o", "pid=,ppid=,args=", check=True).stdout.splitlines()
     rows = {pid: (ppid, args) for pid, ppid, args in (line.split(None, 2) for line in found)}
     workers = [(pid, ppid) for pid, (ppid, args) in rows.items() if "proof.chaos.chaos_worker" in args]
     return [int(pid) for pid, ppid in workers if ppid in rows and rows[ppid][0] == str(parent)]
