@@ -131,7 +131,10 @@ def test_every_level_is_won_and_then_stopped_by_the_correct_protocol(play, level
             assert level["stops"] in page.locator("#protocol:visible").text_content()
             assert fits(page), level["id"]
             assert page.evaluate("document.activeElement.matches('.game-goal')")
-    assert play("chapter=quorum").locator("#chapter-bar a.done").text_content() == "Break ✓ 2 of 2"
+    count = sum(level.chapter == "quorum" for level in listed_levels())
+    assert (
+        play("chapter=quorum").locator("#chapter-bar a.done").text_content() == f"Break ✓ {count} of {count}"
+    )
 
 
 def test_the_positions_fit_a_phone(play, levels):
@@ -320,7 +323,7 @@ def test_a_saved_win_has_the_pages_result_in_make_play(level, play, tmp_path):
         press(page, "Save this game as a scenario file")
     download.value.save_as(tmp_path / "win.txt")
     printed = python("-m", "lab", "play", tmp_path / "win.txt").stdout
-    assert f"VERDICT {outcome}" in printed
+    assert f"VERDICT {outcome}" in printed, "give a level `correct` and `stops` if its goal is a violation"
     for client, values in level.reads.items():
         assert re.findall(rf"{client} has read (?:\w=)?(\w+)", printed) == values
 

@@ -19,6 +19,7 @@ from tests.browser.pages import (
 )
 from tests.browser.test_attack import COUNTS_VALUES
 from tests.homework import eventual_answers
+from tests.user_files import user_modules
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -79,7 +80,10 @@ def show_grade(page, site, folder, answer):
 def test_every_exercise_of_a_chapter_has_a_diff_and_a_question(built_site):
     listed = json.loads((built_site / "tab" / "exercises.json").read_bytes())["exercises"]
     complete = {exercise["name"] for exercise in listed if exercise["diff"] and exercise["question"]}
-    assert {name for chapter in chapters() for name in chapter.exercises} == complete
+    # A module needs several patches for a question, and a user's module may have only one.
+    shipped = [chapter for chapter in chapters() if chapter.id not in user_modules()]
+    added = {name for chapter in chapters() if chapter not in shipped for name in chapter.exercises}
+    assert {name for chapter in shipped for name in chapter.exercises} == complete - added
 
 
 def test_the_change_breaks_the_protocol_and_the_original_holds(page, site, axe):

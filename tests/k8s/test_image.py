@@ -16,11 +16,13 @@ from lab.zookeeper import docker_backend
 from proof.simulation import WORKLOADS
 from tests.conftest import ROOT, until
 from tests.lab.conftest import need
+from tests.user_files import without_user_files
 
 # The first build fetches Python and the packages.
 pytestmark = [pytest.mark.slow, pytest.mark.docker, pytest.mark.timeout(900)]
 BASE = "python:3.13-slim"
 TAG = "zk-app:test"
+SCRIPTS = sorted(path.name for path in without_user_files(ROOT.glob("demo_*.py")))
 WRITTEN = {
     "my_demo.py": 'print("mine")\n',
     "unfinished.py": "def half(:\n",
@@ -87,7 +89,7 @@ def test_user_scripts_are_included_even_with_a_syntax_error(engine, image):
         run(engine, image, "python3", "unfinished.py")
 
 
-@pytest.mark.parametrize("script", sorted(path.name for path in ROOT.glob("demo_*.py")))
+@pytest.mark.parametrize("script", SCRIPTS)
 def test_every_demo_is_in_the_image(engine, image, script):
     assert script in run(engine, image, "python3", script, "--help")
 
@@ -103,7 +105,7 @@ def test_a_file_on_the_read_only_file_system_is_refused_with_a_writable_one(engi
 
 
 def test_user_tests_run_in_the_image(engine, image):
-    assert "1 passed" in run(engine, image, "pytest", "-q", "-W", "error")
+    assert "1 passed" in run(engine, image, "pytest", "-q", "-W", "error", "test_my_demo.py")
 
 
 def test_no_other_files_are_in_the_image(engine, image):
@@ -190,7 +192,7 @@ def test_seed_gives_the_same_run_on_the_host_and_in_the_image(engine, image, tmp
     def played(python, folder):
         worlds = f"{python} -W ignore -m proof simulate --seed 7 --export {folder} >&2"
         demo = f"{python} -W ignore $demo --simulated --seed 5 --operations 40 --history {folder}/$demo.jsonl"
-        return f"{worlds}; for demo in demo_*.py; do {demo} > {folder}/$demo.txt; done"
+        return f"{worlds}; for demo in {' '.join(SCRIPTS)}; do {demo} > {folder}/$demo.txt; done"
 
     on_the_host = played(shlex.quote(sys.executable), shlex.quote(str(here)))
     subprocess.run(["sh", "-ec", on_the_host], cwd=ROOT, timeout=300, check=True)
