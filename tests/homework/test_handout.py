@@ -40,7 +40,8 @@ def handout(tmp_path_factory):
 def typed(command, handout, keys="", **variables):
     """Run a command in the handout, as in a terminal with an activated environment. Return its output."""
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
-    environment = surroundings("PYTHONPATH", "PYTEST_ADDOPTS", "TEST_TIMES") | {"PATH": path} | variables
+    hidden = ("PYTHONPATH", "PYTEST_ADDOPTS", "TEST_TIMES", "MAKEFLAGS", "PYTEST")
+    environment = surroundings(*hidden) | {"PATH": path} | variables
     line = re.sub(r"\bmake(?= )", lambda _: MAKE, command)
     process = ended("sh", "-c", line, cwd=handout, env=environment, input=keys, timeout=500)
     assert process.returncode == 0, f"{command}\n{process.stdout[-2000:]}{process.stderr[-2000:]}"
