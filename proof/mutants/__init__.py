@@ -162,7 +162,7 @@ def apply(patch: Path, tree: Path) -> list[str]:
             text = patched(target.read_text(encoding="utf-8"), hunks)
         except Mismatch as mismatch:
             raise PatchError(
-                f"{patch.name} does not match {name}. {_remedy(patch)}\n"
+                f"{patch.name}: its lines do not match {name}. {_remedy(patch)}\n"
                 f"These lines must occur once, but occur {mismatch.count} times:\n{mismatch.old}"
             ) from mismatch
         target.write_text(text, encoding="utf-8")
