@@ -36,7 +36,8 @@ class SampleError(Exception):
 
 def markdown_pages() -> list[Path]:
     """Return the Markdown pages of the project."""
-    return [*sorted(TOP.glob("*.md")), *sorted(TOP.glob("proof/*.md")), *sorted(TOP.glob("docs/**/*.md"))]
+    name = "[!.]*.md"  # a copy from macOS may have binary files named ._*
+    return [page for folder in ("", "proof/", "docs/**/") for page in sorted(TOP.glob(folder + name))]
 
 
 @functools.cache

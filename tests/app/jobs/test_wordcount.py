@@ -69,7 +69,7 @@ def test_a_full_stop_of_any_script_ends_a_word(full_stop):
     assert words(f"one{full_stop}two{full_stop} 3{full_stop}") == ["one", "two", "3"]
 
 
-@pytest.mark.parametrize("text", sorted(SCRIPTS.glob("*.txt")), ids=lambda text: text.stem)
+@pytest.mark.parametrize("text", sorted(SCRIPTS.glob("[!.]*.txt")), ids=lambda text: text.stem)
 def test_words_of_ten_scripts_match_icu_in_node(text, tmp_path):
     expected = json.loads((SCRIPTS / "counted.json").read_text(encoding="utf-8"))[text.name]
     assert counted(run_locally(JOB, text, tmp_path)) == expected
