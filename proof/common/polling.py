@@ -4,8 +4,10 @@ import json
 import logging
 import signal
 import time
+import traceback
 from collections.abc import Callable
 from dataclasses import dataclass
+from types import FrameType
 from typing import Any, Literal, TypeAlias, TypeVar
 
 import eventlet
@@ -51,16 +53,29 @@ def interrupt_on_signals() -> None:
     """Make SIGINT and SIGTERM raise KeyboardInterrupt in the calling green thread.
 
     By default the exception goes to whichever green thread is running, and a thread of kazoo would drop it.
+    Inside kazoo or eventlet it could be lost too, so it is delayed until the calling thread next waits.
     """
     main = eventlet.getcurrent()
 
-    def end(number: int, frame: object) -> None:
-        if eventlet.getcurrent() in (main, hubs.get_hub().greenlet):
+    def end(number: int, frame: FrameType | None) -> None:
+        if _is_hub_asleep(frame) or (eventlet.getcurrent() is main and not _is_in_library(frame)):
             raise KeyboardInterrupt
         hubs.get_hub().schedule_call_global(0, main.throw, KeyboardInterrupt)
 
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, end)
+
+
+def _is_hub_asleep(frame: FrameType | None) -> bool:
+    """Return whether ``frame`` is the hub's wait for events, which only an exception can interrupt."""
+    is_hub = eventlet.getcurrent() is hubs.get_hub().greenlet
+    return is_hub and frame is not None and frame.f_code.co_name in ("wait", "do_poll", "_control")
+
+
+def _is_in_library(frame: FrameType | None) -> bool:
+    """Return whether ``frame`` or one of its callers belongs to kazoo or eventlet."""
+    modules = (call.f_globals.get("__name__", "") for call, _ in traceback.walk_stack(frame))
+    return any(module.startswith(("kazoo.", "eventlet.")) for module in modules)
 
 
 def sleep_until(moment_s: float) -> None:

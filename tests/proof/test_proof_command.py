@@ -1,12 +1,16 @@
 """These tests check the usage errors, startup messages and signal handling of `python -m proof`."""
 
+import inspect
 import shlex
 import signal
 import sys
 from functools import partial
+from types import SimpleNamespace
 
 import eventlet
 import pytest
+from kazoo.client import KazooClient, KeeperState
+from kazoo.handlers.eventlet import SequentialEventletHandler
 
 from app.zookeeper import client as zk
 from proof.__main__ import _parser, main
@@ -73,6 +77,20 @@ def test_ctrl_c_interrupts_the_main_thread_not_a_green_thread(monkeypatch):
     with pytest.raises(KeyboardInterrupt):
         eventlet.sleep(1)
     assert running.wait() is None
+
+
+def test_kazoo_does_not_take_ctrl_c_for_a_lost_connection(monkeypatch):
+    handlers = {}
+    monkeypatch.setattr("signal.signal", handlers.__setitem__)
+    interrupt_on_signals()
+    # In kazoo 2.11.0, KazooClient._call (client.py) catches every exception of this socket.
+    socket = SimpleNamespace(send=lambda _: handlers[signal.SIGINT](signal.SIGINT, inspect.currentframe()))
+    client = KazooClient(handler=SequentialEventletHandler())
+    monkeypatch.setattr(client, "_state", KeeperState.CONNECTED)
+    monkeypatch.setattr(client._connection, "_write_sock", socket)
+
+    with pytest.raises(KeyboardInterrupt):
+        client.exists_async("/").get(timeout=30)
 
 
 def test_help_lists_server_options_and_command_options(capsys):

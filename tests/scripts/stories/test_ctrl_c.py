@@ -1,0 +1,82 @@
+"""These tests press Ctrl-C at exact moments, which a signal from another process hits only by chance."""
+
+import os
+import sys
+
+import pytest
+
+from tests.commands import python
+from tests.scripts.stories.test_programs import SCRIPTS, roots_in
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGALRM"),
+    pytest.mark.parametrize("script", SCRIPTS.values()),
+]
+
+# This program runs a script, and calls its handler as Python does if SIGINT arrives at the start of a call.
+INTERRUPT_A_CALL = """
+import runpy, signal, sys
+
+script, caller, callee = sys.argv[1:]
+
+def wait_for_a_step(frame, event, _):
+    if frame.f_code.co_name == "step":
+        sys.setprofile(interrupt)
+
+def interrupt(frame, event, _):
+    names = [each.f_code.co_name for each in (frame.f_back, frame) if each]
+    if event == "call" and names == [caller, callee]:
+        sys.setprofile(None)
+        signal.getsignal(signal.SIGINT)(signal.SIGINT, frame)
+        print("the call goes on", flush=True)
+
+sys.argv = [script]
+sys.setprofile(wait_for_a_step)
+runpy.run_module(script, run_name="__main__")
+"""
+# This program has no session, so no heartbeat wakes the hub.
+ENDLESS_STORY = """
+import signal
+from {script} import _on_ctrl_c, eventlet
+
+def loop(presses):
+    for _ in range(presses):
+        signal.raise_signal(signal.SIGINT)
+    while True:
+        pass
+
+def wait_for_a_socket():
+    with eventlet.listen(("127.0.0.1", 0)) as server, eventlet.Timeout(3600):
+        signal.signal(signal.SIGALRM, _on_ctrl_c)
+        signal.setitimer(signal.ITIMER_REAL, 0.3, 5)
+        server.accept()
+
+signal.signal(signal.SIGINT, _on_ctrl_c)
+{story}
+"""
+
+
+@pytest.mark.parametrize(
+    "call",
+    [("_call", "send"), ("fire_timers", "__call__")],
+    ids=["kazoo sends a request", "eventlet fires a timer"],
+)
+def test_ctrl_c_lets_a_library_finish_its_call_and_then_ends_the_script(script, call, place):
+    variables = os.environ | {"ZK_HOSTS": place.hosts + place.chroot}
+
+    process = python("-c", INTERRUPT_A_CALL, script, *call, env=variables)
+
+    assert (process.returncode, process.stderr, roots_in(place)) == (130, "", [])
+    assert "the call goes on" in process.stdout
+
+
+@pytest.mark.parametrize(
+    "story",
+    ["loop(presses=1)", "wait_for_a_socket()", "eventlet.spawn(loop, presses=2).wait()"],
+    ids=["a loop", "a wait", "a loop in another green thread"],
+)
+def test_ctrl_c_ends_an_endless_story(script, story):
+    process = python("-c", ENDLESS_STORY.format(script=script, story=story))
+
+    assert (process.returncode, process.stderr) == (130, "")
