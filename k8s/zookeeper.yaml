@@ -113,6 +113,7 @@ spec:
             exec:
               command: [timeout, "25", bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && printf ruok >&3 && grep -q imok <&3 &&
                 (( $(stat -f -c '%a*%S' /data) >> 20 ))"]
+            initialDelaySeconds: 20
             periodSeconds: 30
             timeoutSeconds: 30
             failureThreshold: 6

@@ -332,6 +332,12 @@ def test_zookeeper_probes_wait_longer_than_the_servers_wait_for_each_other(zooke
     assert float(server[name]["exec"]["command"][1]) > joining_s
 
 
+def test_zookeeper_liveness_probe_keeps_the_fields_that_an_overlay_may_patch(zookeeper):
+    """A JSON patch that was written for 16.0 fails if it removes a field that is missing."""
+    (server,) = containers(zookeeper)
+    assert server["livenessProbe"].keys() >= {"initialDelaySeconds", "timeoutSeconds", "failureThreshold"}
+
+
 def test_zookeeper_may_start_for_as_long_as_make_deploy_waits(zookeeper):
     (server,) = containers(zookeeper)
     probe = server["startupProbe"]
