@@ -1,6 +1,7 @@
 """This module holds the test cases of the assignment ``pair``, and the feedback for each mistake."""
 
 from collections.abc import Iterable, Iterator
+from dataclasses import astuple
 from functools import partial
 from itertools import product
 from types import ModuleType
@@ -17,6 +18,12 @@ class _StatedEpoch(Epoch):
 
     def __repr__(self) -> str:
         return f"Epoch(number={self.number}, primary={self.primary!r}, backup={self.backup!r})"
+
+    def __eq__(self, other: object) -> bool:
+        # A dataclass would equal only an instance of its own class.
+        return astuple(self) == astuple(other) if isinstance(other, Epoch) else NotImplemented
+
+    __hash__ = Epoch.__hash__
 
 
 BEFORE, NOW = _StatedEpoch(3, "ada", "a", "bob", "b"), _StatedEpoch(4, "bob", "b", "dave", "d")

@@ -4,6 +4,8 @@ import re
 
 import pytest
 
+from app.consistency.engine.fencing import Epoch
+from homework.grading import pair_cases
 from homework.grading.case_runner import check_functions
 from tests.homework import handed_in
 from tests.homework.edge_answers import WRONG
@@ -25,6 +27,11 @@ def test_feedback_on_pair_shows_only_the_stated_fields(result, tmp_path):
     answer = f"def is_valid_ack(ack, epoch, digest): return {result}"
     row, *_ = check_functions("pair", handed_in(answer, tmp_path))
     assert " Epoch(number=3, primary='ada', backup='bob')" in row.input
+
+
+def test_an_epoch_of_the_test_cases_equals_an_ordinary_epoch():
+    assert {Epoch(3, "ada", "a", "bob", "b")} == {pair_cases.BEFORE}
+    assert Epoch(3, "ada", "a", "bob", "another seat") != pair_cases.BEFORE
 
 
 def test_feedback_on_pair_shortens_two_hashes_but_shows_that_they_differ(tmp_path):
