@@ -7,7 +7,7 @@ from contextlib import redirect_stdout
 import pytest
 
 from homework.grading._portability import portability_warnings
-from homework.grading.case_runner import check_functions
+from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.isolated_run import ASSIGNMENTS, starter_file
 from homework.grading.rubric import scored
 from tests.homework import complaints, eventual_answers, handed_in
@@ -47,6 +47,13 @@ def test_an_answer_may_choose_the_encoding_of_its_streams(choice, place, tmp_pat
     answer = "\n".join(["import codecs, io, sys", CHOICES_OF_UTF8[choice], eventual_answers.RIGHT, prints])
     with redirect_stdout(io.StringIO() if place == "browser" else io.TextIOWrapper(io.BytesIO(), "cp1252")):
         assert complaints("eventual", handed_in(answer, tmp_path)) == ["", ""]
+
+
+@pytest.mark.parametrize("choice", ["wrapped", "detached", "reconfigured"])
+def test_a_print_at_the_top_level_of_an_answer_is_shown(choice, tmp_path, capsys):
+    load_submission(handed_in(f"import codecs, io, sys\n{CHOICES_OF_UTF8[choice]}\nprint('→')", tmp_path))
+
+    assert capsys.readouterr().out == "→\n"
 
 
 def test_an_annotation_may_name_something_that_is_not_defined(tmp_path):
