@@ -85,6 +85,13 @@ def test_state_beside_a_large_table_is_found(tmp_path):
         run_locally(job, tmp_path / "text.txt", tmp_path / "run", chunk_size=10)
 
 
+@pytest.mark.parametrize("title", STATEFUL)
+def test_the_fewest_comparisons_give_the_same_error_as_all(title, tmp_path, monkeypatch):
+    expected = STATEFUL[title].local_error(tmp_path)
+    monkeypatch.setattr("app.jobs._local_run._MAX_COMPARISONS", 1)  # as for a huge table
+    assert repr(STATEFUL[title].local_error(tmp_path)) == repr(expected)
+
+
 def test_the_chunk_size_may_be_a_float(tmp_path):
     body = "    def split(self, source, array, size): return cut(source, int(size))"
     job = Row("rounds", body, "").load(tmp_path)
