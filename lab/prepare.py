@@ -149,13 +149,13 @@ def prepare(venv: Path, wanted: str) -> None:
             "delete that folder, then run the command again"
         )
     _add_project_to_path(venv)
-    if made_for == version and _has_moved(venv):
+    if made_for == version and _has_wrong_paths(venv):
         say(f"{venv} has wrong paths, as after a move; updating them")
         _update_paths(venv)
     what = "the scripts' packages" if wanted == "demo" else SETS[wanted][-1]
     say(f"installing {what} into {venv}: up to {MEGABYTES[wanted]} MB to download")
     install(python, wanted)
-    if _has_moved(venv):  # pip's commands do not work in a folder such as "Save $5"
+    if _has_wrong_paths(venv):  # pip's commands do not work in a folder such as "Save $5"
         _update_paths(venv)
     if missing := missing_modules(python, wanted):
         raise SetupError(
@@ -179,7 +179,7 @@ def _add_project_to_path(venv: Path) -> None:
         (site / "k8s_zk_template.pth").write_text(f"{line}\n", encoding="ascii")
 
 
-def _has_moved(venv: Path) -> bool:
+def _has_wrong_paths(venv: Path) -> bool:
     """Return whether the environment's activate script or one of its commands names another folder."""
     if os.name == "nt" or not (venv / "pyvenv.cfg").is_file():
         return False
@@ -250,7 +250,7 @@ def is_up_to_date(venv: Path, wanted: str) -> bool:
         and any(
             stamp(venv, name).read_text(encoding="utf-8") == fingerprint(version, name) for name in including
         )
-        and not _has_moved(venv)
+        and not _has_wrong_paths(venv)
         and not missing_modules(python_of(venv), wanted)
     )
 
