@@ -5,9 +5,7 @@ Any command that is printed as advice must work when the user types it.
 
 import argparse
 import os
-import shlex
 import shutil
-import subprocess
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -16,6 +14,7 @@ from typing import NoReturn, TypeVar
 
 from app._old_names import OldNames, old_keywords
 from app._project.folders import TOP
+from app._project.shell import quoted
 
 COMMAND_NAME = "k8s-zk-template"
 
@@ -59,7 +58,7 @@ def command_hint(name: str, options: str = "") -> str:
     """
     if is_clone() and os.name != "nt":
         return f'make {name} OPTIONS="{options}"' if options else f"make {name}"
-    return f"{'python -m lab' if is_clone() else installed_command()} {name} {options}".rstrip()
+    return f"{'python -m lab' if is_clone() else quoted(installed_command())} {name} {options}".rstrip()
 
 
 def is_clone() -> bool:
@@ -68,14 +67,9 @@ def is_clone() -> bool:
 
 
 def python_command() -> str:
-    """Return this Python interpreter as a user types it, relative to the working directory if it is in it."""
+    """Return the path of this Python interpreter, relative to the working directory if it is inside it."""
     path, cwd = Path(sys.executable), Path.cwd()
-    return _quoted(path.relative_to(cwd) if cwd in path.parents else path)
-
-
-def _quoted(path: Path) -> str:
-    """Return a path as one word of a command line."""
-    return subprocess.list2cmdline([path]) if os.name == "nt" else shlex.quote(str(path))
+    return str(path.relative_to(cwd) if cwd in path.parents else path)
 
 
 def packages_remedy(name: str) -> str:
@@ -88,7 +82,7 @@ def packages_remedy(name: str) -> str:
             f"run `{command_hint(name)}`, which installs the packages into .venv, or `pip install -r "
             "requirements.txt`"
         )
-    return f"run `{python_command()} -m pip install -r {_quoted(TOP / 'requirements.txt')}`"
+    return f"run `{quoted(python_command())} -m pip install -r {quoted(TOP / 'requirements.txt')}`"
 
 
 def installed_command() -> str:
@@ -100,7 +94,7 @@ def installed_command() -> str:
     if found is None or shutil.which(COMMAND_NAME) is not None:
         return COMMAND_NAME
     script = Path(found).with_suffix("")
-    return _quoted(script.relative_to(Path.cwd()) if Path.cwd() in script.parents else script)
+    return str(script.relative_to(Path.cwd()) if Path.cwd() in script.parents else script)
 
 
 def in_a_pod() -> bool:

@@ -4,5 +4,6 @@ Every package of the project may import it. It is not an interface for users' pr
 
     folders      where the project's parts are
     protocols    what belongs to each built-in protocol
+    shell        how a path is written in a command
     toml_files   how the course's TOML files are read
 """

@@ -7,7 +7,6 @@ is written to forge its own score, or against a vulnerability in the kernel or i
 
 import io
 import os
-import shlex
 import socket
 import tarfile
 import threading
@@ -23,6 +22,7 @@ from docker.errors import APIError, ImageNotFound
 from docker.models.containers import Container
 from docker.types import LogConfig, Mount
 
+from app._project.shell import quoted
 from homework.instructor.batch_grading import grader_arguments
 from homework.instructor.grading_limits import MAX_OUTPUT_BYTES, MEMORY_LIMIT_BYTES, TIME_LIMIT_S
 from homework.instructor.submissions import Task
@@ -170,8 +170,7 @@ def _require_image(engine: DockerClient) -> None:
     except ImageNotFound as error:
         # In such a terminal, a build would go to minikube's engine, which does not grade.
         reset = "eval $(minikube docker-env -u); " if os.environ.get("MINIKUBE_ACTIVE_DOCKERD") else ""
-        folder = f'"{TOP}"' if os.name == "nt" else shlex.quote(str(TOP))
-        build = f"{reset}docker build -t {IMAGE} {folder}"
+        build = f"{reset}docker build -t {IMAGE} {quoted(TOP)}"
         raise UnavailableError(
             f"the image {IMAGE} is missing: build it with `{build}`. {_ALTERNATIVE}"
         ) from error

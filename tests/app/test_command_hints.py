@@ -2,6 +2,7 @@
 
 import ast
 import re
+import shlex
 from types import SimpleNamespace
 
 import pytest
@@ -57,6 +58,30 @@ def test_the_installed_command_is_named_as_it_was_typed(tmp_path, monkeypatch):
     assert command_hints.command_hint("demo") == "bin/k8s-zk-template demo"
     monkeypatch.setenv("PATH", str(script.parent))
     assert command_hints.command_hint("demo") == "k8s-zk-template demo"
+
+
+@pytest.fixture
+def installed_in(tmp_path, monkeypatch):
+    """A folder with a space, which has Python and the installed command, and is not on PATH."""
+    folder = tmp_path / "My Course"
+    folder.mkdir()
+    (folder / command_hints.COMMAND_NAME).touch(0o755)
+    monkeypatch.setenv("LAB_INSTALLED", "1")
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr("sys.executable", str(folder / "python"))
+    return folder
+
+
+def test_a_program_gets_paths_without_quotes(installed_in):
+    assert command_hints.python_command() == str(installed_in / "python")
+    assert command_hints.installed_command() == str(installed_in / command_hints.COMMAND_NAME)
+
+
+def test_a_path_is_one_word_of_a_suggested_command(installed_in):
+    commands = command_hints.command_hint("demo"), command_hints.packages_remedy("demo").split("`")[1]
+
+    programs = [shlex.split(command)[0] for command in commands]
+    assert programs == [str(installed_in / command_hints.COMMAND_NAME), str(installed_in / "python")]
 
 
 def test_in_a_pod_the_suggested_commands_use_kubectl(monkeypatch):

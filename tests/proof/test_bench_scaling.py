@@ -10,6 +10,7 @@ from unittest.mock import Mock
 import eventlet
 import pytest
 
+from app._project.shell import quoted
 from app.command_hints import python_command
 from app.errors import InDoubt
 from proof.__main__ import _parser
@@ -87,7 +88,7 @@ def test_missing_matplotlib_is_reported_before_measuring(option, tmp_path, monke
         _parser().parse_args(["bench", option, str(tmp_path / "new")])
     stderr = capsys.readouterr().err
     assert raised.value.code == 2
-    assert f"the chart needs matplotlib: {python_command()} -m pip install matplotlib" in stderr
+    assert f"the chart needs matplotlib: {quoted(python_command())} -m pip install matplotlib" in stderr
     assert stderr.count("\n") == 1
 
 
