@@ -6,15 +6,16 @@ its class and module, and a correct job may hold something that cannot be copied
 """
 
 import sys
-from collections import UserDict, UserList, deque
+from array import array
+from collections import ChainMap, UserDict, UserList, deque
 from collections.abc import Collection, Iterator
+from copy import copy
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from io import IOBase
 from itertools import chain
 from operator import is_
 from queue import Queue
-from random import Random
 from types import CodeType, FunctionType, ModuleType, SimpleNamespace
 from typing import Any
 
@@ -78,21 +79,21 @@ class _Container(_Place):
 
 
 class _Memory(_Place):
-    """A bytearray or a numpy array."""
+    """A bytearray, or an array of Python or numpy."""
 
     def _read(self) -> Any:
-        return self._holder.copy()
+        return copy(self._holder)
 
     def restore(self) -> None:
-        self._holder[slice(None) if isinstance(self._holder, bytearray) else ...] = self._saved
+        self._holder[slice(None) if isinstance(self._holder, bytearray | array) else ...] = self._saved
 
     def changes(self) -> list[str]:
         as_bytes = getattr(type(self._holder), "tobytes", bytes)
         return [] if as_bytes(self._holder) == as_bytes(self._saved) else [self._name]
 
     def size(self) -> int:
-        size: int = len(self._saved) if isinstance(self._saved, bytearray) else self._saved.nbytes
-        return size // _BYTES_PER_VALUE
+        memory = memoryview(self._saved) if isinstance(self._saved, bytearray | array) else self._saved
+        return int(memory.nbytes) // _BYTES_PER_VALUE
 
 
 class _Attributes(_Place):
@@ -138,7 +139,11 @@ class _Globals(_Attributes):
 
     def contents(self) -> list[tuple[str, object]]:
         defaults = self._holder.__defaults__, self._holder.__kwdefaults__
-        return [*super().contents(), (f"a default argument of {self._holder.__name__}()", defaults)]
+        return [
+            *super().contents(),
+            (f"a default argument of {self._holder.__name__}()", defaults),
+            (f"an attribute of {self._holder.__name__}()", vars(self._holder)),
+        ]
 
 
 @lru_cache(maxsize=1024)
@@ -154,10 +159,12 @@ class Snapshot:
     Attributes:
         places: The parts that can be compared and set back.
         opaque: The names of the variables that change invisibly when they are used, such as an iterator.
+        connections: The names of the variables whose state is kept elsewhere, such as in a database.
     """
 
     places: list[_Place]
     opaque: list[str]
+    connections: list[str]
 
     def changes(self) -> list[str]:
         """Return the names of the variables that have changed, or may have."""
@@ -177,7 +184,7 @@ class Snapshot:
 def take_snapshot(job: Job) -> Snapshot:
     """Return the current state of a job. The inner state of a library is left out."""
     modules = {kind.__module__ for kind in type(job).__mro__ if kind not in Job.__mro__}
-    snapshot = Snapshot([], [])
+    snapshot = Snapshot([], [], [])
     seen: dict[int, object] = {}  # it holds the values, so that no id is used again
     pending: deque[tuple[str, object]] = deque([("self", job)])
     while pending:
@@ -189,12 +196,18 @@ def take_snapshot(job: Job) -> Snapshot:
             pending.extend((name, item) for item in value)
         elif isinstance(value, staticmethod | classmethod):
             pending.append((name, value.__func__))
+        elif isinstance(value, property):
+            pending.append((name, (value.fget, value.fset)))
+        elif isinstance(value, cached_property):
+            pending.append((name, value.func))
         elif place := _place_of(name, value, modules):
             snapshot.places.append(place)
             pending.extend(place.contents())
             pending.append((name, value.__bases__ if isinstance(value, type) else type(value)))
         elif _changes_invisibly(value):
             snapshot.opaque.append(name)
+        elif hasattr(type(value), "close") and not isinstance(value, IOBase):
+            snapshot.connections.append(name)
     return snapshot
 
 
@@ -203,7 +216,8 @@ def _changes_invisibly(value: object) -> bool:
         return value not in (sys.stdout, sys.stderr) and not value.closed and value.readable()
     if type(value).__module__ == "unittest.mock":  # a test's MagicMock has the methods of an iterator
         return False
-    return isinstance(value, Iterator | Random) or hasattr(type(value), "hexdigest")
+    is_random = hasattr(type(value), "shuffle")  # Python's generator, or one of numpy's
+    return isinstance(value, Iterator) or is_random or hasattr(type(value), "hexdigest")
 
 
 def _place_of(name: str, value: object, modules: Collection[str]) -> _Place | None:
@@ -214,14 +228,13 @@ def _place_of(name: str, value: object, modules: Collection[str]) -> _Place | No
 
     if isinstance(value, dict | set | list | deque):
         return _Container(name, value)
-    if isinstance(value, bytearray) or type(value).__name__ == "ndarray":  # a worker must not import numpy
+    # A worker must not import numpy.
+    if isinstance(value, bytearray | array) or type(value).__name__ == "ndarray":
         return _Memory(name, value)
     if isinstance(value, FunctionType):
         return _Globals("", value) if is_own(value.__module__) else None
     if isinstance(value, type | ModuleType):
         module = value.__module__ if isinstance(value, type) else value.__name__
         return _Attributes(f"{value.__name__}.", value) if is_own(module) else None
-    has_own_attributes = isinstance(value, SimpleNamespace | Queue | UserDict | UserList) or is_own(
-        type(value).__module__
-    )
-    return _Attributes(f"{name}.", value) if has_own_attributes else None
+    is_wrapper = isinstance(value, SimpleNamespace | Queue | UserDict | UserList | ChainMap)
+    return _Attributes(f"{name}.", value) if is_wrapper or is_own(type(value).__module__) else None

@@ -21,6 +21,10 @@ _MAX_INLINE_BYTES = 4096
 _MAX_NAMED_VARIABLES = 3
 _MAX_COMPARISONS = 1_000_000  # of a job's values, between the tasks of one phase
 
+_Hook = Callable[[], None]
+# It runs a job with a hook between the calls, and returns the methods whose outcome differs from the first.
+_Repetition = Callable[[_Hook], list[str]]
+
 
 @dataclass(frozen=True, slots=True)
 class LocalRun:
@@ -63,67 +67,82 @@ def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: in
         except OSError:
             shutil.copyfile(source, upload)
         initial = take_snapshot(job)
+        changed: list[str] = []
+
+        def note_changes() -> None:
+            changed.extend(name for name in initial.changes() if name not in changed)
+
         run = partial(_run, job, upload, Path(temporary, "run"), chunk_size, initial.size())
-        done = _run_and_check_state(job, initial, run)
-        for file in list(filter(Path.is_file, done.out.parent.iterdir())):
+        done = run(note_changes)
+        # A repetition gets the same paths, so the first run's files are moved out of its way.
+        kept = done.out.parent.rename(Path(temporary, "first"))
+        done = replace(done, out=kept / done.out.name)
+        if changed:
+            _check_state(job, initial, changed, partial(_differences, run, _outcomes(done)))
+        for file in list(filter(Path.is_file, kept.iterdir())):
             file.replace(folder / file.name)
         return replace(done, out=folder / done.out.name)
 
 
-def _run_and_check_state(
-    job: Job, initial: Snapshot, run: Callable[[Callable[[], None]], LocalRun]
-) -> LocalRun:
-    """Run the job. If it keeps state, repeat the run in the two extreme ways that a cluster may take.
+def _check_state(job: Job, initial: Snapshot, changed: list[str], repeat: _Repetition) -> None:
+    """Raise an error if a result of a job that has run once depends on the job's state.
 
     Args:
-        job: The job. It is left as the first run leaves it. Only if a repetition fails is its state set back,
+        job: The job. It is left as the first run leaves it. Only if the check fails is its state set back,
             so that the next check fails too.
         initial: The job's state before the first run.
-        run: Runs the job, and calls its argument between the calls of the job.
+        changed: The names of the variables that the first run has changed.
+        repeat: Runs the job again.
     """
-    changed: list[str] = []
-
-    def note_changes() -> None:
-        changed.extend(name for name in initial.changes() if name not in changed)
-
-    done = run(note_changes)
-    if not changed:
-        return done
-
     used = take_snapshot(job)
-    expected = _outcomes(done)
     advice = (
         f"the job keeps state in {', '.join(changed[:_MAX_NAMED_VARIABLES])}, but any call may run "
         "in another process: pass data only in `about` and in the results"
     )
-    in_one_process = partial(run, lambda: None)  # as for a second upload
-    in_new_processes = partial(run, initial.restore)
-    final = initial
     try:
-        differing = _repeat(in_one_process, expected, advice)
-        if not differing:
-            initial.restore()
-            differing = _repeat(in_new_processes, expected, advice)
-        if differing and not initial.opaque:
-            # What differs in an exact repetition too has another cause, such as a time in the output.
-            initial.restore()
-            unsteady = _repeat(in_one_process, expected, advice)
-            differing = [method for method in differing if method not in unsteady]
-        if differing:
-            raise ContractError(f"{differing[0]}() gave different results for the same arguments; {advice}")
-        final = used
-    finally:
-        final.restore()
-    return done
-
-
-def _repeat(run: Callable[[], LocalRun], expected: dict[str, object], advice: str) -> list[str]:
-    """Run the job again, and return the methods that have another outcome."""
-    try:
-        found = _outcomes(run())
+        methods = _dependent_methods(initial, repeat)
     except Exception as error:
+        initial.restore()
         error.add_note(advice)
         raise
+    if methods:
+        initial.restore()
+        raise ContractError(f"{methods[0]}() gave different results for the same arguments; {advice}")
+    used.restore()
+
+
+def _dependent_methods(initial: Snapshot, repeat: _Repetition) -> list[str]:
+    """Return the methods whose results change in one of the two extreme ways that a cluster may take.
+
+    Either one process gets all calls of two uploads, or each call gets a new process. Setting the variables
+    back imitates a new process only if they are the job's whole state, so a control run checks that.
+    """
+    in_one_process = partial(repeat, lambda: None)
+    in_second_upload = in_one_process()
+    if initial.opaque or initial.connections:
+        return in_second_upload
+
+    initial.restore()
+    try:
+        in_control_run = in_one_process()
+    except Exception:  # noqa: BLE001 (a job whose state is only partly set back can raise anything)
+        return in_second_upload
+    # What differs in the control run too has another cause, such as a time in the output.
+    if in_second_upload or in_control_run:
+        return [method for method in in_second_upload if method not in in_control_run]
+
+    initial.restore()
+    if in_new_processes := repeat(initial.restore):
+        initial.restore()
+        in_control_run = in_one_process()  # a time in whole seconds may have changed only now
+    return [method for method in in_new_processes if method not in in_control_run]
+
+
+def _differences(
+    run: Callable[[_Hook], LocalRun], expected: dict[str, object], between_calls: _Hook
+) -> list[str]:
+    """Run the job again, and return the methods that have another outcome."""
+    found = _outcomes(run(between_calls))
     return [method for method, outcome in expected.items() if found[method] != outcome]
 
 
@@ -149,7 +168,7 @@ class _MappedSlice(ByteSlice, frozen=True):
 
 
 def _run(
-    job: Job, upload: Path, folder: Path, chunk_size: int, state_size: int, between_calls: Callable[[], None]
+    job: Job, upload: Path, folder: Path, chunk_size: int, state_size: int, between_calls: _Hook
 ) -> LocalRun:
     """Make the engine's calls in their order. ``folder`` is emptied, and then gets their files.
 
