@@ -47,6 +47,29 @@ with script.connect() as zk:
         zk.create(f"/nodes/worker-{i}", makepath=True)
     print(len(list(eventlet.GreenPool().imap(client.quorum_read, ["x"] * 100))))
 """
+RESUMED_REPLICAS = """
+import eventlet
+import demo_hard_quorum as script
+
+class Paused(script.QuorumClient):
+    def read_replica(self, object_id, i):
+        if i > 3:
+            resumed.wait()
+        return super().read_replica(object_id, i)
+
+script.REPLICA_TIMEOUT_S = 40  # the machine may be busy
+resumed = eventlet.Event()
+with script.connect() as zk:
+    client = Paused(zk)
+    client.create_object("x")
+    for i in range(1, 6):
+        zk.create(f"/nodes/worker-{i}", makepath=True)
+    for _ in range(100):
+        client.quorum_write(b"red", "x")
+    resumed.send()
+    client.requests.waitall()
+    print(client.quorum_read("x"))
+"""
 SLEEPING_DRIVER = """
 import time
 from demo_easy_eventual import Master, Worker, connect
@@ -208,6 +231,13 @@ def test_a_quorum_client_completes_more_reads_than_kazoo_can_request_at_once(pla
     process = python("-c", MANY_READS, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
 
     assert process.stdout == "100\n", process.stderr
+
+
+@pytest.mark.slow
+def test_the_backlog_of_resumed_replicas_does_not_stall_a_quorum_client(place):
+    process = python("-c", RESUMED_REPLICAS, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+
+    assert process.stdout == "b'red'\n", process.stderr
 
 
 @pytest.mark.parametrize("option", ["--help", "--tour"])
