@@ -2,11 +2,17 @@
 
 import os
 import runpy
+import signal
 import sys
 import traceback
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
-from types import SimpleNamespace
+from types import FrameType, SimpleNamespace
 from typing import Any, NoReturn
+
+import eventlet
+from eventlet import tpool
 
 from lab._testing.own_modules import hide_project
 from lab.simulated import clock
@@ -16,6 +22,7 @@ _USAGE = 2
 _IN_DOUBT = 4
 _INTERRUPTED = 130
 _LIMIT_S = 3600  # heartbeats go on for ever, so only a limit ends a script that hangs
+_SHUTDOWN_S = 60  # of simulated time
 
 
 def main(seed: str, script: str, *arguments: str) -> str | int | None:
@@ -41,12 +48,35 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
     sys.path.insert(0, str(Path(script).resolve().parent))
     hide_project()
     blocking.begin()
+    tpool.execute = partial(tpool.execute, _call_interruptibly)
     try:
         status = _run(script)
         join_threads()
     except KeyboardInterrupt:
         return _INTERRUPTED
     return status
+
+
+def _call_interruptibly(function: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
+    """Make a call of ``tpool.execute``, but let the other green threads act on Ctrl-C.
+
+    The simulation stands still while the call waits, as for input. A real thread would hold up nobody.
+    """
+    handler = signal.getsignal(signal.SIGINT)
+    if not callable(handler):
+        return function(*arguments, **options)
+
+    def handle_and_yield(number: int, frame: FrameType | None) -> None:
+        handler(number, frame)
+        if clock.is_in_worker_thread():
+            eventlet.sleep(_SHUTDOWN_S)
+
+    signal.signal(signal.SIGINT, handle_and_yield)
+    try:
+        return function(*arguments, **options)
+    finally:
+        if signal.getsignal(signal.SIGINT) is handle_and_yield:
+            signal.signal(signal.SIGINT, handler)
 
 
 def _run(script: str) -> str | int | None:

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.commands import python
+from tests.commands import ROOT, python
 from tests.scripts.stories.test_programs import SCRIPTS, roots_in
 
 pytestmark = [
@@ -34,6 +34,17 @@ def interrupt(frame, event, _):
 sys.argv = [script]
 sys.setprofile(wait_for_a_step)
 runpy.run_module(script, run_name="__main__")
+"""
+INTERRUPT_A_PAUSE = """
+import runpy, signal, sys
+
+class Keyboard:
+    def readline(self):
+        signal.raise_signal(signal.SIGINT)
+        print("still waiting", flush=True)
+
+sys.stdin = Keyboard()
+runpy.run_path(sys.argv.pop(), run_name="__main__")
 """
 # This program has no session, so no heartbeat wakes the hub.
 ENDLESS_STORY = """
@@ -80,3 +91,15 @@ def test_ctrl_c_ends_an_endless_story(script, story):
     process = python("-c", ENDLESS_STORY.format(script=script, story=story))
 
     assert (process.returncode, process.stderr) == (130, "")
+
+
+def test_ctrl_c_ends_a_pause_on_simulated_servers(script, tmp_path):
+    (tmp_path / "paused.py").write_text(INTERRUPT_A_PAUSE, encoding="utf-8")
+
+    process = python(
+        *("-m", "lab", "run", "--simulated", "--", tmp_path / "paused.py", ROOT / f"{script}.py"),
+        env=os.environ | {"DEMO_PAUSE": "1"},
+    )
+
+    assert process.returncode == 130, process.stderr
+    assert "still waiting" not in process.stdout
