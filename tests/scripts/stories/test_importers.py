@@ -67,6 +67,24 @@ def test_the_time_limit_ends_a_request_that_retries(zookeeper):
         client.quorum_read(hard.OBJECT_ID)
 
 
+@pytest.mark.zookeeper(simulated=True, seeds=1)
+def test_a_slow_replica_gets_every_write(zookeeper):
+    class Slow(hard.QuorumClient):
+        def read_replica(self, object_id, i):
+            if i == 5:
+                eventlet.sleep(hard.REPLICA_TIMEOUT_S * 0.8)
+            return super().read_replica(object_id, i)
+
+    client = Slow(zookeeper.client())
+    hard.Story(client).set_alive([1, 2, 3, 4, 5])
+    names = [f"object-{number}" for number in range(40)]
+    for name in names:
+        client.create_object(name)
+        client.quorum_write(b"red", name)
+    client.requests.waitall()
+    assert {client.get_copy(name, 5).value for name in names} == {b"red"}
+
+
 def test_a_worker_with_the_constructor_of_15_0(zookeeper):
     class OfAnotherZnode(easy.Worker):
         def __init__(self, zk):
