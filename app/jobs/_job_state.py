@@ -11,12 +11,12 @@ from collections import ChainMap, UserDict, UserList, deque
 from collections.abc import Collection, Iterator
 from copy import copy
 from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from io import IOBase
 from itertools import chain
 from operator import is_
 from queue import Queue
-from types import CodeType, FunctionType, ModuleType, SimpleNamespace
+from types import CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
 from app.jobs.job import Job
@@ -75,7 +75,8 @@ class _Container(_Place):
         return [] if len(now) == len(self._saved) and all(map(is_, now, self._saved)) else [self._name]
 
     def contents(self) -> list[tuple[str, object]]:
-        return [(self._name, value) for value in self._saved]
+        attributes = getattr(self._holder, "__dict__", None)  # a subclass has them
+        return [(self._name, value) for value in (*self._saved, attributes)]
 
 
 class _Memory(_Place):
@@ -103,7 +104,11 @@ class _Attributes(_Place):
         found = dict(getattr(self._holder, "__dict__", {}))
         for name in getattr(type(self._holder), "__slots__", ()):
             found[name] = getattr(self._holder, name, _MISSING)
-        return {name: value for name, value in found.items() if name[:2] != "__" and value is not _MISSING}
+        return {
+            name: value
+            for name, value in found.items()
+            if value is not _MISSING and (name[:2] != "__" or isinstance(value, FunctionType))
+        }
 
     def _changed_names(self) -> list[str]:
         now = self._read()
@@ -192,14 +197,8 @@ def take_snapshot(job: Job) -> Snapshot:
         if isinstance(value, str | bytes | int | float) or id(value) in seen:
             continue
         seen[id(value)] = value
-        if isinstance(value, tuple):
-            pending.extend((name, item) for item in value)
-        elif isinstance(value, staticmethod | classmethod):
-            pending.append((name, value.__func__))
-        elif isinstance(value, property):
-            pending.append((name, (value.fget, value.fset)))
-        elif isinstance(value, cached_property):
-            pending.append((name, value.func))
+        if parts := _parts_of(value):
+            pending.extend((name, part) for part in parts)
         elif place := _place_of(name, value, modules):
             snapshot.places.append(place)
             pending.extend(place.contents())
@@ -209,6 +208,22 @@ def take_snapshot(job: Job) -> Snapshot:
         elif hasattr(type(value), "close") and not isinstance(value, IOBase):
             snapshot.connections.append(name)
     return snapshot
+
+
+def _parts_of(value: object) -> tuple[object, ...]:
+    """Return what an immutable value refers to."""
+    if isinstance(value, staticmethod | classmethod):
+        return (value.__func__,)
+    if isinstance(value, property):
+        return value.fget, value.fset
+    if isinstance(value, cached_property):
+        return (value.func,)
+    # A function such as random.sample is a method of the library's own generator.
+    if isinstance(value, MethodType) and not _changes_invisibly(value.__self__):
+        return value.__self__, value.__func__
+    if isinstance(value, partial):
+        return value.func, value.args, value.keywords
+    return value if isinstance(value, tuple) else ()
 
 
 def _changes_invisibly(value: object) -> bool:

@@ -4,6 +4,7 @@ import hashlib
 import os
 import shutil
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from app.jobs._contract import RULES, ContractError, check_ranges, ranges_of
+from app.jobs._forked_call import try_in_a_copy
 from app.jobs._job_state import Snapshot, take_snapshot
 from app.jobs.calls import Call, CallResult, Cut, Finish, Map, Reduce
 from app.jobs.checksummed_files import EMPTY, ByteSlice
@@ -117,15 +119,19 @@ def _dependent_methods(initial: Snapshot, repeat: _Repetition) -> list[str]:
     Either one process gets all calls of two uploads, or each call gets a new process. Setting the variables
     back imitates a new process only if they are the job's whole state, so a control run checks that.
     """
-    in_one_process = partial(repeat, lambda: None)
-    in_second_upload = in_one_process()
+
+    def control_run() -> list[str]:
+        initial.restore()
+        return repeat(lambda: None)
+
+    start_s = time.monotonic()
+    in_second_upload = repeat(lambda: None)
     if initial.opaque or initial.connections:
         return in_second_upload
 
-    initial.restore()
-    try:
-        in_control_run = in_one_process()
-    except Exception:  # noqa: BLE001 (a job whose state is only partly set back can raise anything)
+    # A job whose flag is set back may fill a hidden table a second time, which must not reach the caller.
+    in_control_run = try_in_a_copy(control_run, limit_s=30 + 10 * (time.monotonic() - start_s))
+    if in_control_run is None:
         return in_second_upload
     # What differs in the control run too has another cause, such as a time in the output.
     if in_second_upload or in_control_run:
@@ -133,8 +139,7 @@ def _dependent_methods(initial: Snapshot, repeat: _Repetition) -> list[str]:
 
     initial.restore()
     if in_new_processes := repeat(initial.restore):
-        initial.restore()
-        in_control_run = in_one_process()  # a time in whole seconds may have changed only now
+        in_control_run = control_run()  # a time in whole seconds may have changed only now
     return [method for method in in_new_processes if method not in in_control_run]
 
 
