@@ -56,6 +56,12 @@ def test_a_print_at_the_top_level_of_an_answer_is_shown(choice, tmp_path, capsys
     assert capsys.readouterr().out == "→\n"
 
 
+def test_a_traceback_can_get_the_source_of_an_answer_from_its_spec(tmp_path):
+    spec = load_submission(handed_in("limit = 3", tmp_path)).__spec__
+
+    assert spec.loader.get_source(spec.name).strip() == "limit = 3"
+
+
 def test_an_annotation_may_name_something_that_is_not_defined(tmp_path):
     assert not any(complaints("eventual", handed_in(f"limit: Final = 3\n{ANNOTATED}", tmp_path)))
 

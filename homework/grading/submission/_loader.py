@@ -149,6 +149,9 @@ def load_submission(file: Path, *, module_name: str = "answer", folder: Path | N
     module = sys.modules[module_name] = ModuleType(module_name)  # where a dataclass looks for its names
     module.__file__ = str(folder / file.name if folder else file)  # the student finds other files by it
     module.__package__ = "homework"
+    # Python 3.15 warns if a traceback passes through a module without a spec.
+    full_name = f"homework.{module_name.rpartition('.')[2]}"
+    module.__spec__ = ModuleSpec(full_name, StudentLoader(full_name, str(file)), origin=str(file))
     # The hook remains until the next load, for imports inside the student's functions.
     hook = _OwnModules(file, own_folder)
     sys.meta_path.insert(sys.meta_path.index(PathFinder), hook)
