@@ -8,6 +8,8 @@ import tempfile
 import warnings
 from collections.abc import Callable
 
+from app.os_support import IS_POSIX
+
 
 def try_in_a_copy(function: Callable[[], list[str]], limit_s: float) -> list[str] | None:
     """Return the result of ``function``, or None if it fails. Without ``fork``, it runs in this process.
@@ -16,7 +18,7 @@ def try_in_a_copy(function: Callable[[], list[str]], limit_s: float) -> list[str
         function: The function to call.
         limit_s: When to end the copy. The copy has none of our other threads, and may wait for one.
     """
-    if not hasattr(os, "fork") or sys.platform == "emscripten":
+    if not IS_POSIX or sys.platform == "emscripten":
         try:
             return function()
         except Exception:  # noqa: BLE001 (a job can raise anything)

@@ -89,6 +89,7 @@ def test_state_that_is_not_a_plain_variable_is_found(state, result, tmp_path):
 def test_a_system_without_fork_gives_the_same_error(title, tmp_path, monkeypatch):
     expected = STATEFUL[title].local_error(tmp_path)
     monkeypatch.delattr("os.fork")
+    monkeypatch.setattr("app.jobs._forked_call.IS_POSIX", False)
     assert repr(STATEFUL[title].local_error(tmp_path)) == repr(expected)
 
 
