@@ -24,7 +24,7 @@ _MAX_NAMED_VARIABLES = 3
 _MAX_COMPARISONS = 1_000_000  # of a job's values, between the tasks of one phase
 
 _Hook = Callable[[], None]
-# It runs a job with a hook between the calls, and returns the methods whose outcome differs from the first.
+# A repetition runs a job with a hook between the calls, and returns the methods whose outcome has changed.
 _Repetition = Callable[[_Hook], list[str]]
 
 
