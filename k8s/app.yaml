@@ -29,10 +29,6 @@ spec:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway,
            labelSelector: {matchLabels: {app: zk-app}},
            matchLabelKeys: [pod-template-hash]}
-      # Kubernetes marks a node as unreachable after 50 s, and by default waits five more minutes before it replaces
-      # the node's pods. This toleration removes that second wait.
-      tolerations:
-        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 0}
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000

@@ -23,7 +23,7 @@ IDLE = "--image-pull-policy=IfNotPresent --command -- sleep 1h"
 MASTER = "kubectl get pods -l role=master -o name"
 MASTERS_NODE = "kubectl get pods -l role=master -o jsonpath={.items[*].spec.nodeName}"
 # In seconds: an upload's timeout (longer than all pods need to restart), how long workers stay down, and how
-# long a node stays paused (longer than Kubernetes needs to replace its pods).
+# long a node stays paused (longer than Kubernetes needs to mark it NotReady).
 UPLOAD_TIMEOUT_S, OUTAGE_S, SILENT_S = 150, 600, 120
 FASTER = "; try again with more CPUs for the cluster, or when the machine is idle"
 

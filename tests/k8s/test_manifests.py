@@ -466,9 +466,8 @@ def test_spreading_pods_is_preferred_but_not_required(app, zookeeper):
     assert set(apart) == {"preferredDuringSchedulingIgnoredDuringExecution"}
 
 
-def test_unreachable_node_evicts_workers_at_once_but_not_zookeeper(app, zookeeper):
+def test_unreachable_node_does_not_evict_zookeeper(zookeeper):
     silent = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
-    assert pod(app)["tolerations"] == [silent | {"tolerationSeconds": 0}]
     assert pod(zookeeper)["tolerations"] == [silent]
 
 

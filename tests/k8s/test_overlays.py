@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from tests.commands import ended
-from tests.k8s.manifests import FILES, K8S, OVERLAYS, built, containers, environment, find, key, read
+from tests.k8s.manifests import FILES, K8S, OVERLAYS, built, containers, environment, find, key, pod, read
 
 
 def by_key(objects):
@@ -57,6 +57,18 @@ def test_multi_node_overlay_uses_shared_storage_and_a_registry():
     images = {container["image"] for container in containers(find(objects, "Deployment"))}
     assert len(images) == 1
     assert "/" in images.pop(), "from a registry that every node reaches"
+
+
+@pytest.mark.parametrize("folder", [".", "overlays/small", "hardening"])
+def test_a_short_stall_of_the_only_node_evicts_no_worker(folder):
+    """Without a toleration of its own, a pod gets Kubernetes' default of five minutes."""
+    assert "tolerations" not in pod(find(built(K8S / folder), "Deployment"))
+
+
+def test_multi_node_overlay_replaces_the_workers_of_an_unreachable_node_at_once():
+    unreachable = {"key": "node.kubernetes.io/unreachable", "operator": "Exists", "effect": "NoExecute"}
+    workers = pod(find(built(K8S / "overlays/multi-node"), "Deployment"))
+    assert workers["tolerations"] == [unreachable | {"tolerationSeconds": 0}]
 
 
 @pytest.mark.parametrize("folder", [".", *OVERLAYS])

@@ -32,6 +32,18 @@ patches:
       spec:
         storageClassName: nfs-csi # enter a class with ReadWriteMany: kubectl get storageclass
         volumeName: null # the storage class creates the volume
+  # Kubernetes marks a node as unreachable after 50 s, and by default waits five more minutes before it replaces the
+  # node's pods. This toleration removes that second wait. On a single node, it would let a stall delete all workers.
+  - patch: |
+      apiVersion: apps/v1
+      kind: Deployment
+      metadata:
+        name: zk-app
+      spec:
+        template:
+          spec:
+            tolerations:
+              - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 0}
 # ZooKeeper's volumes use the default storage class, which must work on every node. minikube's default class works
 # only on the first node.
 # If your storage server denies access to root ("root squash"), the chown in the init container fails. In that case,
