@@ -131,9 +131,11 @@ class Claims:
         attempt, version, orphan = Attempt(), 0, None
         deadline = zk.Deadline(zk.STEP_S)
         if not is_first:
-            done_request = self._client.exists_async(paths.done(self._job_id, phase, index))
             data, stat = zk.wait(self._client.get_async(task), deadline)
-            orphan = zk.wait(self._client.exists_async(lock), deadline)
+            # Read the lock before the result. A result replaces it atomically, so we cannot miss both.
+            lock_request = self._client.exists_async(lock)
+            done_request = self._client.exists_async(paths.done(self._job_id, phase, index))
+            orphan = zk.wait(lock_request, deadline)
             if zk.wait(done_request, deadline) or (
                 orphan and orphan.ephemeralOwner != zk.session_id(self._client)
             ):  # fmt: skip

@@ -57,6 +57,28 @@ def test_a_task_that_is_done_cannot_be_claimed(worker, is_first):
     assert claim(worker("other"), is_first=is_first) is None
 
 
+@pytest.mark.parametrize("next_read", [TASK, LOCK, DONE], ids=["task", "lock", "done"])
+def test_a_task_that_finishes_between_the_reads_of_a_claim_is_not_claimed(worker, monkeypatch, next_read):
+    holder, other = worker("holder"), worker("other")
+    unfinished = [claim(holder)]
+
+    def finish_before(read):
+        def delayed(path, *arguments, **keywords):
+            if path == next_read:
+                synced(other._client)  # the earlier reads have their replies
+                holder.store(unfinished.pop(), result_of("holder"))
+                synced(other._client)
+            return read(path, *arguments, **keywords)
+
+        return delayed
+
+    for name in ("get_async", "exists_async"):
+        monkeypatch.setattr(other._client, name, finish_before(getattr(other._client, name)))
+
+    assert claim(other) is None
+    assert not unfinished
+
+
 def test_a_task_becomes_free_when_the_session_of_its_holder_ends(worker):
     dying = worker("dying")
     assert claim(dying)
