@@ -23,7 +23,7 @@ from app.consistency.quorum import N
 from app.errors import Malformed
 from app.web.what_happened_log import now_ms
 from app.zookeeper import client as zk, paths
-from app.zookeeper.reconcile import PacedWatcher
+from app.zookeeper.reconcile import _MAX_MESSAGE_CHARS, PacedWatcher
 from app.zookeeper.root_znodes import children
 
 _PAUSE_S = 0.04
@@ -161,7 +161,7 @@ def _epoch(found: tuple[bytes, Any] | None) -> dict[str, Any]:
 
 
 def _lines(value: Any, most: int) -> list[str]:
-    return [str(line)[: 2 * _MAX_TEXT_LENGTH] for line in value[:most]] if isinstance(value, list) else []
+    return [str(line)[:_MAX_MESSAGE_CHARS] for line in value[:most]] if isinstance(value, list) else []
 
 
 def _number(value: Any) -> int | None:

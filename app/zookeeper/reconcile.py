@@ -45,7 +45,7 @@ _ROUTINE_ERRORS = (*zk.NO_REPLY, zk.TransactionFailed, NoNodeError)
 _ALL = ""
 # The web UI shows only a few errors, each in one line.
 _MAX_SHOWN = 5
-_MAX_MESSAGE_CHARS = 200
+_MAX_MESSAGE_CHARS = 500  # enough for a job's id, an upload's path and the remedy after them
 
 
 class ActiveErrors:
