@@ -189,6 +189,10 @@ def test_the_ack_trail_has_its_steps_and_times(tab, cluster):
     assert times == sorted(times), lanes
 
 
+def test_a_replicas_number_does_not_look_like_a_version_in_the_script(tab):
+    assert tab.page.text_content("#replicas li:nth-child(2) .host").split()[0] == "2"
+
+
 def test_quorum_write_and_read_highlight_the_replicas_that_took_part(tab):
     tab.page.fill("#value", "a new value")
     tab.press("#quorum button[value=write]")
