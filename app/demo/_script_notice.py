@@ -8,7 +8,7 @@ from app._project.folders import TOP
 from app._project.shell import quoted
 from app.command_hints import in_a_pod, installed_command, is_clone
 
-# The path of the script that has handed over to its tour, as it was typed. None if no script has.
+# The path of the script that has handed over to its tour, as it was typed. None omits the notice.
 STARTING_SCRIPT: ContextVar[str | None] = ContextVar("STARTING_SCRIPT", default=None)
 
 

@@ -25,6 +25,7 @@ from app.cluster.election import create_election_znodes
 from app.command_hints import command_hint, in_a_pod
 from app.compat_signatures import Arguments, translating_arguments
 from app.consistency.quorum import N, R, W
+from app.demo._script_notice import STARTING_SCRIPT
 from app.demo.console_output import Interrupted, Story, ignore_broken_pipe, pod_file_notice
 from app.demo.eventual_live_option import LivePublication
 from app.demo.options import STANDARD_OUTPUT, Options, parse
@@ -200,6 +201,8 @@ def _begin_story(options: Options, source: str | None) -> Story:
     story = Story(
         out, silent=options.json, color=options.color, step=options.step, simulated=options.simulated
     )
+    if options.live is not None or options.watch_s is not None:
+        STARTING_SCRIPT.set(None)  # the user asked for the running workers, so omit the closing notice
     if source is not None and sys.platform != "emscripten":  # the course site offers a tour as a tour
         story.begin_tour(source)
     story.begin()

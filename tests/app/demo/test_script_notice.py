@@ -3,10 +3,13 @@
 import io
 import shlex
 import sys
+from contextvars import copy_context
 
 import pytest
 
-from app.demo._script_notice import script_notice
+from app.checker.verdict import Verdict
+from app.demo._script_notice import STARTING_SCRIPT, script_notice
+from app.demo._tours import easy
 from app.demo._tours.hard import DEMO
 from app.demo.demo_run import _begin_story
 from tests.app.demo.playing import SCRIPTS
@@ -22,6 +25,18 @@ def test_the_lines_above_the_results_give_a_command_that_runs_the_scripts_own_co
 
     assert "VERDICT held" in output
     assert "Act 1" not in output
+
+
+@pytest.mark.parametrize(
+    ("demo", "option", "has_notice"),
+    [(easy.DEMO, "--live=chunk_size=2048", False), (DEMO, "--watch", False), (DEMO, "--seed=1", True)],
+)
+def test_only_a_run_of_the_acts_ends_with_the_notice(demo, option, has_notice, capsys):
+    context = copy_context()
+    context.run(STARTING_SCRIPT.set, demo.program)
+    story = context.run(_begin_story, demo.options([option]), "protocol.py")
+    story.verdict(Verdict("held", "all is well"))
+    assert ("did not run" in capsys.readouterr().out) == has_notice
 
 
 def test_the_command_names_a_copy_of_the_script(tmp_path):
