@@ -14,6 +14,7 @@ from app.checker.check_all_models import GUARANTEES, Finding, Guarantee, judge_a
 from app.checker.history import History
 from app.checker.operation_descriptions import pluralize
 from app.checker.verdict import Verdict
+from app.command_hints import command_hint
 from app.viewer import Chapter, page
 from proof.matrix.runner import RowResult
 
@@ -138,8 +139,11 @@ def verdict(rows: Sequence[RowResult]) -> Verdict:
         for row, guarantee, finding in _guaranteed_cells(rows, "undecided")
         if finding.operations
     ]
+    remedy = (
+        "if the machine was busy, try again when it is idle; "
+        f"if the verdict stays in doubt, look for a bug with {command_hint('simulate')}"
+    )
     if undecided:
-        remedy = "if the machine was busy, try again when it is idle"
         cells = ", ".join(dict.fromkeys(undecided))
         return Verdict("in doubt", f"the checker could not decide: {cells}; {remedy}")
     silent = [
@@ -149,7 +153,8 @@ def verdict(rows: Sequence[RowResult]) -> Verdict:
     ]
     if silent:
         return Verdict(
-            "in doubt", f"no operation succeeded, so these rows were not tested: {'; '.join(silent)}"
+            "in doubt",
+            f"no operation succeeded, so these rows were not tested: {'; '.join(silent)}; {remedy}",
         )
     operations = sum(len(row.history.operations) for row in rows)
     unviolated = [*_guaranteed_cells(rows, "held"), *_guaranteed_cells(rows, "undecided")]

@@ -2,6 +2,8 @@
 
 import dataclasses
 
+import pytest
+
 from app.checker.check_all_models import GUARANTEES, Finding, judge_all
 from app.checker.history import FaultEvent, History
 from proof.matrix import table
@@ -86,6 +88,13 @@ def test_an_undecided_guarantee_is_in_doubt():
     row = measured(named("quorum"), FRESH)
     findings = {**row.findings, "causal": Finding("undecided", 2, "who knows")}
     assert table.verdict([dataclasses.replace(row, findings=findings)]).outcome == "in doubt"
+
+
+@pytest.mark.parametrize("operations", [0, 2], ids=["nothing succeeded", "undecided"])
+def test_a_verdict_in_doubt_names_the_simulation(operations):
+    row = measured(named("quorum"), FRESH)
+    findings = dict.fromkeys(row.findings, Finding("undecided", operations, "who knows"))
+    assert "make simulate" in table.verdict([dataclasses.replace(row, findings=findings)]).sentence
 
 
 def test_a_row_without_observations_leaves_the_verdict_in_doubt():
