@@ -47,7 +47,7 @@ class Worker:
         on_job: Called when a job makes progress.
         on_step: Called with the name of a transaction's step and the job's id.
         computing: Runs the jobs' code. The default is a child process with the limits in ``worker_settings``.
-        connect: Returns a connected ZooKeeper client, or raises a AppError. The default connects to
+        connect: Returns a connected ZooKeeper client, or raises an AppError. The default connects to
             ``settings.zk_hosts``.
 
     Attributes:
@@ -129,7 +129,7 @@ class Worker:
         self.resources.computing.stop()
 
     def _connected(self) -> Any:
-        """Return a connected client. Raises a AppError, immediately if the worker is stopped meanwhile."""
+        """Return a connected client. Raises an AppError, immediately if the worker is stopped meanwhile."""
         self._connecting = eventlet.getcurrent()
         try:
             return self._connect()

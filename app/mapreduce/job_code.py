@@ -73,7 +73,7 @@ def module_digests(found: SourceFiles) -> dict[str, str]:
     texts = dict.fromkeys((module for module, *_ in found), "")
     imports: dict[str, list[str]] = {module: [] for module in texts}
     for module, path, *_ in found:
-        with suppress(FileNotFoundError):  # deleted meanwhile, so the next files() omits it too
+        with suppress(FileNotFoundError):  # deleted meanwhile, so the next source_files() omits it too
             texts[module] += Path(path).read_text(encoding="utf-8", errors="surrogateescape") + "\n"
             imports[module] += _imported_names(Path(path).read_bytes())
     return {

@@ -19,9 +19,9 @@ from app.mapreduce.records import RECORD_CHILDREN, Attempt, Offer, Plan
 from app.zookeeper import client as zk, paths
 from app.zookeeper.root_znodes import children, create_missing
 
-# A master that finds an unreadable offer, or tasks that have been claimed, starts at round epoch * _ROUNDS.
-# That is above any round that workers have seen. It is also not round 0, in which workers assume that no task
-# has been claimed.
+# A master that finds an unreadable offer, or tasks that have been claimed, starts at round
+# epoch * _ROUNDS_PER_EPOCH. That is above any round that workers have seen. It is also not round 0, in which
+# workers assume that no task has been claimed.
 _ROUNDS_PER_EPOCH = 1 << 20
 _BLANK = Attempt().to_bytes()
 _WINDOW = 200  # tasks in one transaction
