@@ -6,6 +6,7 @@ demos are laid out differently: each of their parts is in the folder for that ki
 docs/teaching/course-modules.md describes the parts.
 """
 
+import os
 import sys
 from collections.abc import Iterable
 from pathlib import Path
@@ -18,6 +19,8 @@ from app._project.protocols import PROTOCOLS
 DEMOS = {protocol.demo: protocol.script for protocol in PROTOCOLS.values() if protocol.script}
 # The folders of the other demos that the container image includes. They run only if they are named.
 _IN_IMAGE = (TOP / "app" / "demo" / "causal",)
+# The grader sets this environment variable, because a submission may write any file to the current directory.
+_IGNORE_CWD = "_LAB_IGNORE_CWD"
 
 
 def scripts() -> dict[str, Path]:
@@ -25,7 +28,8 @@ def scripts() -> dict[str, Path]:
 
     If two scripts have the same name, the one in the current directory is preferred.
     """
-    folders = [*_IN_IMAGE, EXAMPLES, *sorted(EXAMPLES.glob("*/")), TOP, Path.cwd()]
+    folders = [*_IN_IMAGE, EXAMPLES, *sorted(EXAMPLES.glob("*/")), TOP]
+    folders += [] if _IGNORE_CWD in os.environ else [Path.cwd()]
     found = [script for folder in folders for script in sorted(folder.glob("demo_*.py"))]
     built_in = {TOP / script for script in DEMOS.values()}
     return {script.stem.removeprefix("demo_"): script for script in found if script not in built_in}

@@ -3,10 +3,11 @@
 It modifies the project's files in place, so the process must have its own copy of them.
 """
 
+import datetime
 import os
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from contextlib import chdir, contextmanager, redirect_stdout
 from dataclasses import replace
 from functools import partial
 from importlib import import_module
@@ -18,13 +19,21 @@ from app.checker.verdict import Verdict
 from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.console import LABELS, report
 from homework.grading.grader import FunctionRuns, portability_warnings, results_after_each_step
-from homework.grading.isolated_run import demo_file, demo_outcome, load_assignment, replace_reference
+from homework.grading.isolated_run import (
+    _working_folder,
+    demo_file,
+    demo_outcome,
+    load_assignment,
+    replace_reference,
+)
 from homework.grading.result import FunctionResult, Result, StepName
 from homework.grading.rubric import Run
-from lab.course_modules import EXAMPLES
+from homework.grading.submission._streams import own_streams
+from lab.course_modules import _IGNORE_CWD, EXAMPLES
 from proof.mutants import TOP
 
 _OnRun = Callable[[int, int], object]
+_REAL_DATETIME = datetime.datetime
 
 
 def grade(
@@ -50,7 +59,7 @@ def grade(
     """
     file = TOP / "homework" / f"{name}.py"
     file.write_text(answer, encoding="utf-8")
-    in_this_process = _InThisProcess(name, file, Path(timeline), on_run)
+    in_this_process = _InThisProcess(name, file, Path(timeline).absolute(), on_run)
     warnings = portability_warnings(name, file)
 
     def results() -> Iterator[Result]:
@@ -59,7 +68,8 @@ def grade(
                 on_result(result)
             yield result
 
-    return report(results(), lambda: _round_trips(file))
+    with _in_working_folder():
+        return report(results(), lambda: _round_trips(file))
 
 
 def find_counterexample(
@@ -81,8 +91,9 @@ def find_counterexample(
         The exit status: 1 if a run violates the guarantee, and otherwise 0.
     """
     _install_function(name, answer, function)
-    with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
-        verdict = _search(name, Path(timeline), on_run)
+    path = Path(timeline).absolute()
+    with _in_working_folder(), own_streams(quiet=True):
+        verdict = _search(name, path, on_run)
     print(f"VERDICT {verdict.outcome}: {verdict.sentence}")
     return int(verdict.outcome == "violated")
 
@@ -107,17 +118,26 @@ def try_scenario(name: str, answer: str, function: str, script: str, seed: int, 
 def _install_function(name: str, answer: str, function: str) -> None:
     file = TOP / "homework" / f"{name}.py"
     file.write_text(answer, encoding="utf-8")
-    with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
+    with _in_working_folder(), own_streams(quiet=True):
         own = [row.name for row in check_functions(name, file) if row.needs_own_functions]
     replace_reference(name, TOP, function, own)
     _unload_project()
 
 
 @contextmanager
+def _in_working_folder() -> Iterator[None]:
+    """Keep the submission's files apart from ours, as ``run_isolated`` does for a child."""
+    sys.path[:] = [str(Path(entry).absolute()) for entry in sys.path]  # "" would follow the current directory
+    os.environ[_IGNORE_CWD] = "1"
+    with _working_folder(TOP) as folder, chdir(folder):
+        yield
+
+
+@contextmanager
 def _quietly(step: StepName) -> Iterator[None]:
     """Print the step's label, and discard the submission's output while the step runs."""
     print(f"{LABELS[step]} ... ", end="", flush=True)
-    with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
+    with own_streams(quiet=True):
         yield
 
 
@@ -145,12 +165,13 @@ class _InThisProcess:
 def _round_trips(file: Path) -> str:
     from homework.grading.register_cases import cost
 
-    with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
+    with own_streams(quiet=True):
         return cost(load_submission(file).Register)
 
 
 def _unload_project() -> None:
     """Unload the project's modules, so that later imports use the submission instead of the reference."""
+    vars(datetime)["datetime"] = _REAL_DATETIME  # each import of the simulation derives its class from this
     for name, module in list(sys.modules.items()):
         is_course_module = str(EXAMPLES) in (getattr(module, "__file__", None) or "")
         if is_course_module or name.startswith(("app", "demo_", "homework", "proof", "lab.simulated")):
@@ -184,7 +205,7 @@ def _run_demo(script: Path, timeline: Path | None) -> Run:
     _unload_project()
     import_module("lab.simulated.__main__").begin(1)
     output = StringIO()
-    with redirect_stdout(output):
+    with redirect_stdout(output), own_streams():
         options = ["--protocol", "full", "--simulated", "--seed", "1"]
         demo = replace(run_path(str(script))["DEMO"], failure_replay=timeline)
         status = import_module("app.demo.demo_run").run_demo(demo, options)

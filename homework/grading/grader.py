@@ -179,7 +179,7 @@ def run_cases(
     names = function_names(name)
     fatal: dict[str, str] = {}  # why each of these functions has ended a process
     while True:
-        command = "homework.grading.case_runner", name, str(file), str(LOOP_S), *fatal
+        command = "homework.grading.case_runner", name, str(workdir.resolve() / file), str(LOOP_S), *fatal
         status, output = isolated_run.run_isolated(
             *command, workdir=workdir, within_s=CASES_S, sandbox=sandbox
         )

@@ -7,14 +7,14 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Collection
-from contextlib import suppress
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from hashlib import sha256
 from importlib.util import cache_from_source
 from pathlib import Path
 from pkgutil import iter_modules
-from tempfile import TemporaryFile, mkdtemp
+from tempfile import TemporaryDirectory, TemporaryFile, mkdtemp
 
 from app._old_names import OldNames
 from app._project.folders import FOR_GRADING
@@ -29,7 +29,7 @@ from homework.grading.submission import (
     load_assignment as load_assignment,
     reference_functions,
 )
-from lab.course_modules import EXAMPLES, companion_modules, path_in_copy, scripts
+from lab.course_modules import _IGNORE_CWD, EXAMPLES, companion_modules, path_in_copy, scripts
 from lab.demos import VERDICTS
 from lab.interrupts import wait_for_exit
 from proof.mutants import TOP, Mutant, copy_source_tree
@@ -95,10 +95,28 @@ def copy_with_submission(name: str, file: Path, workdir: Path) -> None:
     (workdir / _ORIGIN).write_bytes(os.fsencode(file.resolve().parent))
 
 
+@contextmanager
+def _working_folder(project: Path, sandbox: Sandbox = UNRESTRICTED) -> Iterator[Path]:
+    """Yield a temporary current directory for a submission. The grader must never read from it.
+
+    It has copies of the folders that hold assignments, so that a path such as homework/debug.log works.
+    """
+    with TemporaryDirectory(prefix="homework-", ignore_cleanup_errors=True) as folder:
+        for file in (*project.glob("homework/**/*"), *project.glob("docs/examples/**/*")):
+            if "__pycache__" not in file.parts and file.is_file():
+                copy = folder / file.relative_to(project)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(file, copy)
+        if sandbox.account:
+            for path in (*Path(folder).rglob("*"), Path(folder)):
+                os.chown(path, *sandbox.account)
+        yield Path(folder)
+
+
 def run_isolated(
     *words: str, workdir: Path, within_s: float, sandbox: Sandbox = UNRESTRICTED
 ) -> tuple[int | None, str]:
-    """Run a Python module of the copied project in a child process.
+    """Run a Python module of the copied project in a child process, which starts in a temporary directory.
 
     Afterwards the whole process group is killed, so that processes started by the submission do not remain.
 
@@ -111,20 +129,29 @@ def run_isolated(
     Returns:
         The exit status (None on timeout), and the combined stdout and stderr.
     """
+    return _run(words, workdir, within_s, sandbox, subprocess.STDOUT)
+
+
+def _run(
+    words: Collection[str], workdir: Path, within_s: float, sandbox: Sandbox, stderr: int
+) -> tuple[int | None, str]:
+    """Do the work of :func:`run_isolated`, and send the standard error to the descriptor ``stderr``."""
     environment = {
         **os.environ,
         **REPRODUCIBLE_ENVIRONMENT,
-        "PYTHONPATH": str(workdir),
+        "PYTHONPATH": str(workdir.resolve()),
+        "PYTHONSAFEPATH": "1",  # import nothing from the current directory
+        _IGNORE_CWD: "1",
         "PYTHONUNBUFFERED": "1",
         "PYTHONDONTWRITEBYTECODE": "",  # a later step uses the bytecode that an earlier step has compiled
     }
     user, group = sandbox.account or (None, None)
     within_s = max(0.0, min(within_s, sandbox.deadline - time.monotonic()))
-    with TemporaryFile() as output:
+    with TemporaryFile() as output, _working_folder(workdir, sandbox) as folder:
         with subprocess.Popen(
-            [sys.executable, "-m", *words], cwd=workdir, env=environment,
+            [sys.executable, "-m", *words], cwd=folder, env=environment,
             user=user, group=group, extra_groups=[] if sandbox.account else None,
-            stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
+            stdin=subprocess.DEVNULL, stdout=output, stderr=stderr, start_new_session=True,
         ) as process:  # fmt: skip
             try:
                 status = process.returncode if wait_for_exit(process, within_s) else None
@@ -214,24 +241,28 @@ def run_simulation(
         sandbox: The user and the deadline of the simulation.
     """
     assignment = load_assignment(name)
+    drawn = workdir.resolve() / RESULTS / "timeline.html"
+    drawn.parent.mkdir(exist_ok=True)
+    drawn.unlink(missing_ok=True)
     if sandbox.account:  # the only directory of the copy that the submission may write to
-        (workdir / RESULTS).mkdir(exist_ok=True)
-        os.chown(workdir / RESULTS, *sandbox.account)
+        os.chown(drawn.parent, *sandbox.account)
     command = ["proof", "simulate", "--json", "--world", assignment.world, "--seeds", str(assignment.seeds)]
     command += [] if timeline else ["--no-shrink"]
     command += ["--cpu", "--seconds", f"{_SIMULATED_S:g}", "--from", str(first)]
-    for earlier in workdir.glob(f"{RESULTS}/*.html"):
-        earlier.unlink()
-    status, output = run_isolated(*command, workdir=workdir, within_s=_SIMULATION_LIMIT_S, sandbox=sandbox)
+    command += ["--timeline", str(drawn)]
+    with TemporaryFile() as stderr:  # the submission's functions can print there, but not to the output
+        status, output = _run(command, workdir, _SIMULATION_LIMIT_S, sandbox, stderr.fileno())
+        stderr.seek(0)
+        errors = stderr.read().decode(errors="replace")
     if status is None:
         return Run("The simulation did not finish in time. Does one of your functions loop or wait forever?")
-    reports = [line for line in output.splitlines() if line.startswith("{") and '"worlds"' in line]
+    # The report comes last. A program that the submission starts, such as `clear`, may have begun its line.
+    reports = re.findall(r'^.*(\{"verdict": .*"worlds": .*\})', output, re.M)
     submission = Mutant("your solution", assignment.world, "", Path(os.devnull))
-    trial = parse_result(submission, status, "\n".join(reports), output, 0.0)
+    trial = parse_result(submission, status, "\n".join(reports), errors, 0.0)
     if trial.ending == "survived":
         return Run()
-    drawn = next(workdir.glob(f"{RESULTS}/*.html"), None)
-    copy = str(_copied(drawn, timeline)) if drawn and timeline else None
+    copy = str(_copied(drawn, timeline)) if timeline and drawn.is_file() else None
     return Run(
         trial.sentence or f"The simulation stopped with exit status {status}.", trial.ending == "killed", copy
     )
@@ -256,11 +287,11 @@ def run_demo(name: str, workdir: Path, sandbox: Sandbox = UNRESTRICTED, timeline
     is_shipped = script.is_relative_to(EXAMPLES) or script.is_relative_to(TOP / "app")
     in_copy = script.relative_to(TOP) if is_shipped else script.name
     # `lab demo` would import the project three times before it runs this command.
-    command = "lab.simulated", "1", str(in_copy), "--protocol", "full"
+    command = "lab.simulated", "1", str(workdir.resolve() / in_copy), "--protocol", "full"
     status, output = run_isolated(*command, workdir=workdir, within_s=_DEMO_S, sandbox=sandbox)
     run = Run("The demo did not finish in time.") if status is None else demo_outcome(status, output)
     if run.is_violation and timeline is not None:
-        replay = workdir / "demo-replay.html"
+        replay = workdir.resolve() / "demo-replay.html"
         run_isolated(*command, "--timeline", str(replay), workdir=workdir, within_s=_DEMO_S, sandbox=sandbox)
         if replay.is_file():
             return replace(run, timeline=str(_copied(replay, timeline)))
@@ -270,15 +301,19 @@ def run_demo(name: str, workdir: Path, sandbox: Sandbox = UNRESTRICTED, timeline
 def demo_outcome(status: int, output: str) -> Run:
     """Interpret the exit status and the output of a demo."""
     lines = output.strip().splitlines() or ["The demo printed nothing."]
-    last = next((line for line in reversed(lines) if line.startswith("VERDICT")), lines[-1])
-    if VERDICTS.get(status) == "in doubt":  # name the act in which the demo stopped
+    # The submission can print any text, also at the start of the verdict's line, so the status decides.
+    outcome = VERDICTS.get(status, "").lower()
+    verdicts = re.findall(rf"^.*(VERDICT {outcome}.*)", "\n".join(lines), re.M) if outcome else []
+    last = (verdicts or lines)[-1]
+    if outcome == "in doubt":  # name the act in which the demo stopped
         last = ": ".join([*[line for line in lines if line.startswith("Act ")][-1:], last])
-    return Run() if status == 0 else Run(last, is_violation=last.startswith("VERDICT violated"))
+    return Run() if status == 0 else Run(last, is_violation=outcome == "violated" and bool(verdicts))
 
 
 def describe_round_trips(file: Path, workdir: Path) -> str:
     """Describe the round trips that a submission to ``register`` needs, compared with the reference."""
-    _, output = run_isolated("homework.grading.register_cases", str(file), workdir=workdir, within_s=_DEMO_S)
+    command = "homework.grading.register_cases", str(workdir.resolve() / file)
+    _, output = run_isolated(*command, workdir=workdir, within_s=_DEMO_S)
     return output.strip() or "The round trips could not be counted."
 
 

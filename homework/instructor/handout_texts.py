@@ -73,7 +73,7 @@ Simulated servers need no Docker. Each test then runs many times, under random f
 pytest --zookeeper simulated
 ```
 
-You can also [test your own program in this way](docs/guides/term-project.md).
+You can also [test your own program in this way](docs/guides/term-project.md). Save your tests in `tests`.
 
 ## On minikube
 

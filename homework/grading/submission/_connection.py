@@ -1,6 +1,7 @@
 """This module puts a submission's functions in place of the protocol's."""
 
 from collections.abc import Collection
+from contextlib import nullcontext
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
@@ -9,6 +10,7 @@ from typing import Any
 import homework
 from homework.grading.submission._loader import load_submission
 from homework.grading.submission._reference import use_reference
+from homework.grading.submission._streams import own_streams
 
 
 def connected_modules(name: str) -> tuple[str, str]:
@@ -35,12 +37,14 @@ def adapted_functions(
         folder: The folder with the student's other modules, if ``file`` is a copy.
         replaced: The submission's functions that the reference provides.
         as_submitted: The functions that keep calling the submission's own versions of ``replaced``.
-        quiet: Whether to silence the submission's ``print``.
+        quiet: Whether to silence the submission's ``print``, and all its output while it is loaded.
     """
     module_name, adapter = connected_modules(name)
 
     def load() -> Any:
-        module = load_submission(Path(file), module_name=module_name, folder=Path(folder) if folder else None)
+        own_folder = Path(folder) if folder else None
+        with own_streams(quiet=True) if quiet else nullcontext():
+            module = load_submission(Path(file), module_name=module_name, folder=own_folder)
         if quiet:
             vars(module)["print"] = lambda *_, **__: None
         return module

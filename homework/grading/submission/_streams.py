@@ -4,6 +4,7 @@ A file may begin by wrapping, detaching or reopening ``sys.stdout``, to choose i
 wrapper closes its stream, and the grader loads the file many times, so each load gets streams of its own.
 """
 
+import builtins
 import codecs
 import io
 import os
@@ -11,6 +12,8 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, TextIO
+
+_OPEN = io.open
 
 
 class _Relay(io.BytesIO):
@@ -38,18 +41,28 @@ class _Relay(io.BytesIO):
         return os.open(os.devnull, os.O_RDWR)
 
 
+def _open(file: Any, *arguments: Any, **options: Any) -> Any:
+    """Open a file. A standard descriptor is duplicated, because ``open(1, "w")`` would later close ours."""
+    return _OPEN(os.dup(file) if file in (0, 1, 2) else file, *arguments, **options)
+
+
 @contextmanager
-def own_streams() -> Iterator[None]:
-    """Replace the standard streams in the block. The input is empty, and the output goes to ours."""
+def own_streams(*, quiet: bool = False) -> Iterator[None]:
+    """Replace the standard streams in the block. Input is empty, and output goes to ours unless ``quiet``."""
     # The submission's functions print to our stream, whichever encoding the file has chosen for its own.
     if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.encoding.lower() != "utf-8":
         sys.stdout.reconfigure(errors="replace")
-    ours = sys.stdin, sys.stdout, sys.stderr
-    sys.stdin, sys.stdout, sys.stderr = (
-        io.TextIOWrapper(_Relay(stream), "utf-8", "replace", newline="", write_through=True)
-        for stream in ours
-    )
+    opener = staticmethod(_open)  # like the real function, it does not become a method if a class stores it
+    lent: dict[tuple[object, str], object] = {(builtins, "open"): opener, (io, "open"): opener}
+    for name in ("stdin", "stdout", "stderr"):
+        relay = _Relay(None if quiet else getattr(sys, name))
+        for alias in (name, f"__{name}__"):
+            lent[sys, alias] = io.TextIOWrapper(relay, "utf-8", "replace", newline="", write_through=True)
+    ours = {place: getattr(*place) for place in lent}
     try:
+        for place, value in lent.items():
+            setattr(*place, value)
         yield
     finally:
-        sys.stdin, sys.stdout, sys.stderr = ours
+        for place, value in ours.items():
+            setattr(*place, value)
