@@ -1,6 +1,7 @@
 """This pytest plugin decides which tests a run includes.
 
-Plain ``pytest`` runs the fast tests of the template, and so does ``pytest .`` in the project's folder.
+Plain ``pytest`` runs the fast tests of the template, and so does ``pytest .`` in the project's folder. The
+template includes the tests that a user adds to ``tests``, to ``tests/unit``, or to a new folder in ``tests``.
 ``--part NAME`` runs all tests of one part. A run that names files, or selects tests with ``-m`` or ``-k``, is
 not limited to a part. ``--lf`` and ``--ff`` add the last failures of every part to a plain run.
 ``-m by_default`` selects the tests of a plain run, so that CI can run the others after ``make test``.
@@ -30,7 +31,11 @@ FOLDERS = {
     "tests/lab": "tours",
     "tests/browser": "course",
     "tests/docs": "course",
-    "tests": "tools",  # homework, proof, released, and the tests of the project as a whole
+    "tests/homework": "tools",
+    "tests/proof": "tools",
+    "tests/released": "tools",
+    "tests/repository": "tools",
+    "tests": "template",  # the tests that a user adds
 }
 PARTS = tuple(dict.fromkeys(FOLDERS.values()))
 _LAST_FAILURES = pytest.StashKey[set[str]]()

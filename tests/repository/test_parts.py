@@ -24,7 +24,8 @@ def test_slow(): pass
 @old_marker
 def test_old_marker(): pass
 """
-SAMPLE_FOLDERS = (*FOLDERS, "tests/new", "tests/app/new")
+USER_FOLDERS = ("tests/unit", "tests/unit/jobs", "tests/new", "tests/project")
+SAMPLE_FOLDERS = (*FOLDERS, *USER_FOLDERS, "tests/app/new")
 MAKE_TEST = ("-o", "fast_only=true")
 
 
@@ -60,7 +61,14 @@ def test_every_test_is_in_exactly_one_part(selected):
 
 
 def test_plain_pytest_runs_the_fast_tests_of_the_template(selected):
-    assert set(selected()) == {(folder, "fast") for folder, part in FOLDERS.items() if part == "template"}
+    template = [folder for folder, part in FOLDERS.items() if part == "template"]
+    assert set(selected()) == {(folder, "fast") for folder in (*template, *USER_FOLDERS)}
+
+
+@pytest.mark.parametrize("folder", ["tests", *USER_FOLDERS])
+@pytest.mark.parametrize("options", [(), MAKE_TEST], ids=["pytest", "make test"])
+def test_the_usual_commands_run_a_users_own_test(selected, options, folder):
+    assert (folder, "fast") in selected(*options)
 
 
 def test_the_projects_own_folder_gives_a_plain_run(selected):

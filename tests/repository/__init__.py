@@ -1,0 +1,1 @@
+"""These tests concern the repository as a whole."""
