@@ -22,6 +22,8 @@ from pathlib import Path
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NodeExistsError
 
+sys.path.append(str(Path(__file__).parent / "../.."))  # a copy beside the three scripts needs no such line
+
 from demo_easy_eventual import Master, TooManyConflicts, Worker
 from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient
 from demo_medium_primary_backup import NO_REPLY, ZK_HOSTS, Backup, Primary, connect, say

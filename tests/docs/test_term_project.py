@@ -1,4 +1,4 @@
-"""These tests run the examples of docs/guides/term-project.md and of the README in a student's own folder."""
+"""These tests run the examples of docs/guides/term-project.md in a student's own folder."""
 
 import os
 import shutil
@@ -20,7 +20,6 @@ def python_blocks(page):
 
 
 CRASH, COUNTER, REGISTER, PAUSE, FENCING = python_blocks("docs/guides/term-project.md")
-_, IN_THE_README = python_blocks("README.md")
 PAUSE_TEST = "test_a_paused_lock_holder_loses_no_deposit"
 
 
@@ -39,13 +38,12 @@ def failures(folder):
     fenced = PAUSE.replace(PAUSE_TEST, "test_fenced")
     wait_for = CRASH.partition("def test_")[0]
     (folder / "test_fenced.py").write_text("\n".join([wait_for, fenced, FENCING]))
-    (folder / "test_readme.py").write_text(IN_THE_README)
-    return run_pytest(folder, "test_page.py", "test_fenced.py", "test_readme.py", "--zookeeper", "simulated")
+    return run_pytest(folder, "test_page.py", "test_fenced.py", "--zookeeper", "simulated")
 
 
 def test_exactly_the_faulty_examples_fail(failures):
     failed = {name for name, failure in failures.items() if failure}
-    assert (failed, len(failures)) == ({"test_counter", "test_without_sync", PAUSE_TEST}, 7)
+    assert (failed, len(failures)) == ({"test_counter", "test_without_sync", PAUSE_TEST}, 6)
 
 
 @pytest.mark.parametrize(

@@ -1,10 +1,18 @@
 """These tests check that the README begins with the commands for a new user, and that they work."""
 
+import re
+import shlex
+import shutil
+import site
 import textwrap
+import venv
 
+import pytest
+
+from app._project.folders import PACKAGES
 from docs.generate.parsers import module_parser
-from tests.conftest import ROOT
-from tests.docs.pages import blocks, commands
+from tests.commands import ROOT, ended, surroundings
+from tests.docs.pages import blocks, commands, prose
 
 LINES = commands("README.md")
 
@@ -23,3 +31,47 @@ def test_make_lab_starts_five_workers_with_restart():
 def test_the_code_in_the_readme_is_that_of_the_script():
     shown, _ = (block.text for block in blocks("README.md") if block.kind == "python")
     assert textwrap.indent(shown, " " * 8) in (ROOT / "demo_hard_quorum.py").read_text(encoding="utf-8")
+
+
+@pytest.fixture(scope="module")
+def clone(tmp_path_factory):
+    """A copy of the project. As after pip, its Python has the packages, and no path to the project."""
+    copy = tmp_path_factory.mktemp("clone")
+    for folder in {*PACKAGES, "docs", "tests"}:
+        shutil.copytree(ROOT / folder, copy / folder)
+    for file in (*ROOT.glob("*.py"), ROOT / "pyproject.toml"):
+        shutil.copy(file, copy)
+    venv.create(copy / ".venv", symlinks=True)
+    (packages,) = copy.glob(".venv/lib/python*/site-packages")
+    (packages / "packages.pth").write_text("\n".join(site.getsitepackages()), encoding="utf-8")
+    return copy
+
+
+def run_crash_test(clone, file, command, **variables):
+    _, test = (block.text for block in blocks("README.md") if block.kind == "python")
+    (clone / file).parent.mkdir(exist_ok=True)
+    (clone / file).write_text(test, encoding="utf-8")
+    # Like the program pytest, -P keeps the working directory off the import path.
+    words = clone / ".venv/bin/python", "-P", "-m", *shlex.split(command)
+    hidden = "PYTHONPATH", "PYTEST_ADDOPTS", "TEST_TIMES"
+    process = ended(*words, cwd=clone, env=surroundings(*hidden) | variables)
+    return process.stdout + process.stderr
+
+
+def test_the_crash_test_passes_as_the_readme_describes_it(clone):
+    file = re.search(r"Save this test as\s+`(.+?)`", prose("README.md"))[1]
+    (command,) = [line for line in LINES if file in line]
+    assert " 1 passed in " in run_crash_test(clone, file, command)
+
+
+@pytest.mark.parametrize("folder", [".", "docs/examples", "mine"])
+def test_the_crash_test_passes_in_any_folder_of_the_clone(clone, folder):
+    file = f"{folder}/test_mine.py"
+    command = f"pytest --zookeeper simulated --zookeeper-seed 1 {file}"
+    assert " 1 passed in " in run_crash_test(clone, file, command)
+
+
+@pytest.mark.slow
+def test_the_crash_test_passes_with_real_processes(clone, ensemble):
+    command = "pytest test_mine.py --zookeeper-processes real"
+    assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command, ZK_HOSTS=ensemble.hosts)

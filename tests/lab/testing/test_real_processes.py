@@ -78,17 +78,17 @@ def test_the_replay_shows_requests_source_lines_and_faults(folder, failures, tex
 
 
 @pytest.mark.parametrize("kind", ["java", pytest.param("container", marks=pytest.mark.docker)])
-def test_the_crash_tests_of_the_readme_and_the_guide_pass(folder, kind, pytestconfig):
+def test_the_crash_test_of_the_guide_passes(folder, kind, pytestconfig):
     require_zookeeper()
     if problem := _problem(pytestconfig, kind):
         pytest.skip(problem)
     for file in (*ROOT.glob("demo_*.py"), ROOT / "docs/examples/roles.py"):
         shutil.copy(file, folder)
-    texts = [block.text for page in ("README.md", "docs/guides/term-project.md") for block in blocks(page)]
+    texts = [block.text for block in blocks("docs/guides/term-project.md")]
     (folder / "test_pages.py").write_text(
         "\n".join(text for text in texts if 'start("roles.py"' in text), encoding="utf-8"
     )
 
     results = run_pytest(folder, "test_pages.py", "--zookeeper", kind, "--zookeeper-processes", "real")
 
-    assert list(results.values()) == [None, None]
+    assert list(results.values()) == [None]
