@@ -73,7 +73,10 @@ def _read(line: Any) -> list[Any]:
     line.settimeout(None)
     hubs.trampoline(line, read=True)
     data, rights, *_ = line.fd.recvmsg(channel.CHUNK_BYTES, _socket.CMSG_SPACE(channel.DESCRIPTOR_BYTES))
+    timeout_s = _socket.getdefaulttimeout()
+    _socket.setdefaulttimeout(None)  # the test's own default would change the socket, also for the process
     sockets = [_socket.socket(fileno=int.from_bytes(number, sys.byteorder)) for *_, number in rights]
+    _socket.setdefaulttimeout(timeout_s)
     data += b"".join(iter(partial(line.recv, channel.CHUNK_BYTES), b""))
     return [*_with_records(marshal.loads(data)), *sockets]
 

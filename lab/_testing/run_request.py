@@ -9,7 +9,7 @@ SERVER_PLUGIN = "zookeeper-run-server"
 OUR_HASH_SEED = "00"
 BLOCKED_LINKS_ADVICE = (
     "While the test itself waits in a C library, such as gRPC or ZeroMQ, no client reaches the servers. "
-    "Make such calls in a script, and start that script."
+    "Write eventlet.tpool.execute(stub.Put, request) instead of stub.Put(request), or start a script."
 )
 
 

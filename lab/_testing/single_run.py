@@ -16,6 +16,7 @@ from kazoo.exceptions import ConnectionClosedError, ConnectionLoss
 
 from app.checker.history import HistoryError
 from app.checker.verdict import Verdict
+from app.os_support import raise_open_file_limit
 from app.trace.recording import build_trace, start_recording, stop_recording
 from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
@@ -82,6 +83,7 @@ class SingleRun:
                 install_environment(request.seed)
         else:
             random.seed(request.seed)
+            raise_open_file_limit(10_240)  # a client's link stays open until the run ends
         self.servers = request.hosts or os.environ["ZK_HOSTS"]
         self.root = ""
         self.outputs: list[tuple[str, str]] = []
@@ -180,6 +182,8 @@ class SingleRun:
         stop_recording()
         self._blocking.is_strict = False
         self._note_exits()
+        if not (self._has_failed or self._is_closed):  # a call may have timed out only because of this
+            self.exits += map(". ".join, stall_sections(self._processes()))
         self._is_closed = True
         for process in self._processes():
             process._close()

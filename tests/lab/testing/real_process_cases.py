@@ -95,6 +95,14 @@ def children_of_root(client):
     return sorted(client.get_children("/"))
 
 
+def test_pass_with_a_default_timeout_for_sockets(zookeeper, start):
+    socket.setdefaulttimeout(3)
+    (client,) = start(CONNECT + IDLE, "ready").clients
+    zookeeper.cut(client)
+    zookeeper.heal(client)
+    assert client.connected
+
+
 def test_pass_crash_after_a_write(zookeeper, start):
     process = start(CONNECT + "for name in 'abc': print(zk.create('/' + name, bytes(500_000)))")
     process.crash(after_write="/b")

@@ -15,9 +15,9 @@ from tests.lab.testing.student_folder import new_folder, pytest_process
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="Windows has no real processes")
 
-# <!-- created: test_all.py usage.py -->
+# <!-- created: test_all.py usage.py idle.py -->
 TESTS = """
-import sys, time, pytest
+import ctypes, sys, time, pytest
 
 pytestmark = pytest.mark.zookeeper(seeds=1)
 
@@ -40,6 +40,11 @@ def test_collected_exit(zookeeper):
 
 def test_crash(zookeeper):
     zookeeper.start("usage.py").crash()
+
+@pytest.mark.zookeeper(processes="real")
+def test_wait_in_c(zookeeper):
+    zookeeper.start("idle.py")
+    ctypes.CDLL(None).usleep(1_100_000)
 
 def test_function(zookeeper):
     zookeeper.start(print).wait()
@@ -69,6 +74,7 @@ def folder(tmp_path_factory):
     top = new_folder(tmp_path_factory.mktemp("student"))
     (top / "test_all.py").write_text(TESTS)
     (top / "usage.py").write_text("raise SystemExit('no such role')")
+    (top / "idle.py").write_text("input()")
     return top
 
 
@@ -102,6 +108,12 @@ def test_a_pass_mentions_only_an_uncollected_exit(request, way):
 @pytest.mark.slow
 def test_the_summary_names_what_was_imitated_despite_the_option(real):
     assert noted(real, "was imitated") == {"function", "marked_imitated", "marked_simulated"}
+
+
+@pytest.mark.slow
+def test_a_pass_says_that_the_test_has_held_up_the_links(real):
+    assert "wait_in_c" in noted(real, "stood still.*eventlet.tpool.execute")
+    assert "PASSED test_all.py::test_wait_in_c" in real
 
 
 def test_the_summary_is_silent_about_imitation_without_the_option(simulated):
