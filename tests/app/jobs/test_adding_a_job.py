@@ -7,9 +7,10 @@ from collections import Counter
 
 import pytest
 
-from app.jobs import run_locally
-from app.jobs.job import Unusable
+from app.jobs import find, names, run_locally
+from app.jobs.job import Job, Unusable
 from tests.conftest import ROOT
+from tests.user_files import without_user_files
 
 PAGE = (ROOT / "docs/guides/mapreduce-jobs.md").read_text(encoding="utf-8")
 TEXT = "Ämter öffnen um acht.\nDon't be late!\n\nÀ bientôt\n" * 5
@@ -51,3 +52,12 @@ def test_job_is_named_after_its_module_even_if_it_sets_another_name(job):
     assert copy.name == "vowels"
     assert f"-F job={job.name} " in PAGE
     assert f"app/jobs/{job.name}.py" in PAGE
+
+
+def test_every_listed_job_can_be_loaded():
+    files = [file for name in names() for file in ROOT.glob(f"app/jobs/{name}.py")]
+    packages = [file for name in names() for file in ROOT.glob(f"app/jobs/{name}/__init__.py")]
+    shipped = {file.stem for file in without_user_files(files)}
+    shipped |= {file.parent.name for file in without_user_files(packages)}
+
+    assert {name for name in shipped if isinstance(find(name), Job)} == shipped >= {"equalize", "wordcount"}
