@@ -75,18 +75,23 @@ def run_locally(job: Job, source: str | Path, folder: str | Path, chunk_size: in
             changed.extend(name for name in initial.changes() if name not in changed)
 
         run = partial(_run, job, upload, Path(temporary, "run"), chunk_size, initial.size())
+        start_s = time.monotonic()
         done = run(note_changes)
+        limit_s = 30 + 40 * (time.monotonic() - start_s)
         # A repetition gets the same paths, so the first run's files are moved out of its way.
         kept = done.out.parent.rename(Path(temporary, "first"))
         done = replace(done, out=kept / done.out.name)
         if changed:
-            _check_state(job, initial, changed, partial(_differences, run, _outcomes(done)))
+            repeat = partial(_differences, run, _outcomes(done))
+            _check_state(job, initial, changed, repeat, limit_s, Path(temporary))
         for file in list(filter(Path.is_file, kept.iterdir())):
             file.replace(folder / file.name)
         return replace(done, out=folder / done.out.name)
 
 
-def _check_state(job: Job, initial: Snapshot, changed: list[str], repeat: _Repetition) -> None:
+def _check_state(
+    job: Job, initial: Snapshot, changed: list[str], repeat: _Repetition, limit_s: float, folder: Path
+) -> None:
     """Raise an error if a result of a job that has run once depends on the job's state.
 
     Args:
@@ -95,14 +100,19 @@ def _check_state(job: Job, initial: Snapshot, changed: list[str], repeat: _Repet
         initial: The job's state before the first run.
         changed: The names of the variables that the first run has changed.
         repeat: Runs the job again.
+        limit_s: When to give up the check.
+        folder: The temporary folder of the repetitions.
     """
     used = take_snapshot(job)
     advice = (
         f"the job keeps state in {', '.join(changed[:_MAX_NAMED_VARIABLES])}, but any call may run "
-        "in another process: pass data only in `about` and in the results"
+        "in another process: pass data only in `about` and in the results, and do not use the clock"
     )
     try:
-        methods = _dependent_methods(initial, repeat)
+        if initial.opaque or initial.connections:  # they cannot be set back, and a copy would share files
+            methods = repeat(lambda: None)
+        else:
+            methods = try_in_a_copy(partial(_dependent_methods, initial, repeat), limit_s, folder) or []
     except Exception as error:
         initial.restore()
         error.add_note(advice)
@@ -124,14 +134,10 @@ def _dependent_methods(initial: Snapshot, repeat: _Repetition) -> list[str]:
         initial.restore()
         return repeat(lambda: None)
 
-    start_s = time.monotonic()
     in_second_upload = repeat(lambda: None)
-    if initial.opaque or initial.connections:
-        return in_second_upload
-
-    # A job whose flag is set back may fill a hidden table a second time, which must not reach the caller.
-    in_control_run = try_in_a_copy(control_run, limit_s=30 + 10 * (time.monotonic() - start_s))
-    if in_control_run is None:
+    try:
+        in_control_run = control_run()
+    except Exception:  # noqa: BLE001 (a job whose flag is set back may fill a hidden table a second time)
         return in_second_upload
     # What differs in the control run too has another cause, such as a time in the output.
     if in_second_upload or in_control_run:
@@ -193,7 +199,7 @@ def _run(
 
     shutil.rmtree(folder, ignore_errors=True)
     array = folder / "array"
-    # 16.0 passed any chunk_size on, including a float.
+    # The call is not validated, because a test may pass any chunk_size, including a float.
     plan = perform(Cut.model_construct(job=job.name, source=upload, array=array, chunk_size=chunk_size))
     between_calls()
     file = upload if plan.in_source else array

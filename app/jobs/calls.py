@@ -318,7 +318,7 @@ def decode_outcome(call: Call[CallResult], encoded: bytes) -> CallResult:
         Unusable: The job rejected the input.
         Damaged: An input of the call is missing or fails its checksum.
         OSError: The machine or its disk failed.
-        JobCodeError: The job's code raised another exception, or ``said`` is not a valid outcome.
+        JobCodeError: The job's code raised another exception, or ``encoded`` is not a valid outcome.
     """
     try:
         match json.loads(encoded):

@@ -1,0 +1,63 @@
+"""These tests check that the user sees one run of a job, although ``run_locally`` repeats the job."""
+
+import os
+import sys
+
+import pytest
+
+from tests.app.jobs.job_table import Row, local_output
+
+pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="without fork, the repetitions are visible")
+
+WITH_A_TABLE = """
+    def reduce(self, *given):
+        self.table = ["the", "of"]
+        {}
+        return super().reduce(*given)
+"""
+ITERATION = """
+    def split(self, source, array, size): return cut(source, size, step=int(self.model.read_text()))
+    def finish(self, given, results, about, out):
+        import shutil
+        self.has_finished = True
+        model, step = self.model, str(about["step"] + 1)
+        out.write_text(step)
+        {}
+"""
+WAYS_TO_SAVE = {
+    "write": "model.write_text(step)",
+    "copy": "shutil.copy(out, model)",
+    "delete first": "model.unlink(); model.write_text(step)",
+    "keep the old file": "model.rename(model.with_suffix('.old')); model.write_text(step)",
+    "move a draft": "shutil.copy(out, out.with_suffix('.new')).replace(model)",
+    "empty the folder": "shutil.rmtree(model.parent); model.parent.mkdir(); model.write_text(step)",
+    "a folder for each step": "(model.parent / step).mkdir(); model.write_text(step)",
+}
+
+
+def run_with(statement, folder):
+    local_output(Row("loads", WITH_A_TABLE.format(statement), "").load(folder), folder)
+
+
+@pytest.mark.parametrize("capture", ["capsys", "capfd"])
+def test_a_print_appears_once(capture, request, tmp_path):
+    output = request.getfixturevalue(capture)
+    run_with("print('reducing')", tmp_path)
+    assert output.readouterr().out == "reducing\n"
+
+
+def test_a_breakpoint_stops_once(tmp_path, monkeypatch):
+    with (tmp_path / "stops").open("ab", buffering=0) as stops:  # a forked copy would write to it too
+        monkeypatch.setattr(sys, "breakpointhook", lambda: stops.write(b"stop"))
+        run_with("breakpoint()", tmp_path)
+    assert (tmp_path / "stops").read_bytes() == b"stop"
+
+
+@pytest.mark.parametrize("way", WAYS_TO_SAVE)
+def test_one_run_is_one_step_of_an_iteration(way, tmp_path):
+    job = Row("iterates", ITERATION.format(WAYS_TO_SAVE[way]), "").load(tmp_path)
+    job.model = tmp_path / "model" / "step.txt"
+    job.model.parent.mkdir()
+    job.model.write_text("0")
+
+    assert [local_output(job, tmp_path) for _ in range(3)] == [b"1", b"2", b"3"]
