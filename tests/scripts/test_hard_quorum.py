@@ -17,7 +17,7 @@ from eventlet import corolocal
 from kazoo.exceptions import ConnectionLoss, NodeExistsError, SessionExpiredError
 
 import demo_hard_quorum as script
-from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient, R, W
+from demo_hard_quorum import N, NoQuorum, OutcomeUnknown, QuorumClient, R, Version, W
 
 SEES_THE_LAST_WRITE = "Once a write is complete, no later read may return an older value"
 NEVER_GOES_BACK = "Once a read has returned a value, no later read may return an older value"
@@ -293,14 +293,14 @@ def test_a_restarted_client_continues_after_the_existing_versions(zookeeper, cli
 
 @pytest.mark.zookeeper(seeds=5)
 def test_a_replica_keeps_the_newest_of_many_concurrent_writes(zookeeper, client):
-    counters = random.sample(range(1, 13), 12)
+    counters = random.sample(range(101, 113), 12)  # unlike the znode version, which counts the sets
 
-    zookeeper.run(*(partial(client.write_replica, "x", 1, (counter, b"a"), b"red") for counter in counters))
+    zookeeper.run(*(partial(client.write_replica, "x", 1, Version(n, b"a"), b"red") for n in counters))
 
     counter, _ = client.read_replica("x", 1).version
-    assert counter == 12, (
+    assert counter == 112, (
         f"{KEEPS_THE_NEWEST}. /objects/x/replica_1 acknowledged the concurrent versions {counters}, "
-        f"and now has version {counter} instead of 12."
+        f"and now has version {counter} instead of 112."
     )
 
 
@@ -338,8 +338,8 @@ def test_a_read_gives_no_value_that_it_cannot_write_back(client):
 
 def test_a_read_does_not_go_back_between_two_writes_with_the_same_counter(client):
     for i in ALL:
-        client.write_replica("x", i, (1, b"a"), b"red")
-    client.write_replica("x", 1, (1, b"b"), b"pink")
+        client.write_replica("x", i, Version(1, b"a"), b"red")
+    client.write_replica("x", 1, Version(1, b"b"), b"pink")
 
     earlier = read_on(client, FIRST)
     later = read_on(client, LAST)
@@ -354,7 +354,7 @@ def test_a_replica_is_fresh_although_the_readers_server_may_lag(zookeeper, clien
     reader = QuorumClient(zookeeper.client("reader"))
 
     for counter in range(1, 30):
-        client.write_replica("x", 1, (counter, b"a"), b"red")
+        client.write_replica("x", 1, Version(counter, b"a"), b"red")
 
         found, _ = reader.read_replica("x", 1).version
         assert found == counter, (
@@ -474,10 +474,10 @@ def test_one_replica_with_the_newest_version_is_enough(zookeeper, client, operat
         set_alive(client, ALL)
         # Everything but the counter favours the old value: its id, its text, and the time of its last set.
         for i in [overlap, *others[: W - 1]]:
-            client.write_replica("x", i, (10**overlap, b"a"), b"new")
+            client.write_replica("x", i, Version(10**overlap, b"a"), b"new")
         for i in others[W - 1 :]:
             for behind in (5, 4, 3):
-                client.write_replica("x", i, (10**overlap - behind, b"z"), b"older")
+                client.write_replica("x", i, Version(10**overlap - behind, b"z"), b"older")
         alive = sorted([overlap, *others[N - NEEDED :]])
 
         if operation == "write":
@@ -503,9 +503,9 @@ def test_a_value_is_on_w_replicas_at_the_answer(zookeeper, client, operation):
 
     for value, unfinished in [*cases, (b"red", [1]), (b"", [1])]:
         counter, _ = max(client.read_replica("x", i).version for i in ALL)
-        version = (counter + 1, b"b")
+        version = Version(counter + 1, b"b")
         for i in ALL:  # two writes have chosen the same counter
-            client.write_replica("x", i, (counter + 1, b"a"), b"red")
+            client.write_replica("x", i, Version(counter + 1, b"a"), b"red")
         for i in unfinished:
             client.write_replica("x", i, version, value)
 
@@ -524,7 +524,7 @@ def test_a_value_is_on_w_replicas_at_the_answer(zookeeper, client, operation):
 
 @placed_fault
 def test_a_write_back_keeps_the_version(client):
-    client.write_replica("x", 1, (7, b"a"), b"pink")
+    client.write_replica("x", 1, Version(7, b"a"), b"pink")
 
     read_on(client, FIRST)
 
@@ -541,9 +541,9 @@ def test_a_read_orders_writes_with_the_same_counter_as_the_replicas_do(client):
     for counter, overlap in enumerate(ALL[: N - W + 1], 1):
         set_alive(client, ALL)
         for i in ALL:
-            client.write_replica("x", i, (counter, b"a"), b"red")
+            client.write_replica("x", i, Version(counter, b"a"), b"red")
         for i in {overlap, *ALL[N - W + 1 :]}:
-            client.write_replica("x", i, (counter, b"b"), b"pink")
+            client.write_replica("x", i, Version(counter, b"b"), b"pink")
 
         found = read_on(client, FIRST)
 
@@ -561,7 +561,7 @@ def test_concurrent_writes_never_share_a_version(zookeeper, client, monkeypatch)
 
     class Unheard(QuorumClient):
         def write_replica(self, object_id, i, version, value):
-            versions[value] = tuple(version)
+            versions[value] = version
             raise TimeoutError
 
     writers = [Unheard(zookeeper.client(name)) for name in "ab"] * 40
@@ -599,12 +599,12 @@ def test_a_replica_keeps_the_newer_version_if_a_write_comes_at_any_step(zookeepe
     versions = []
 
     def interfere():
-        versions.append((counter, b"a" if rival == "older" else b"c"))
+        versions.append(Version(counter, b"a" if rival == "older" else b"c"))
         client.write_replica("x", 1, versions[-1], b"red")
         writer.zk.sync("/objects")
 
     for counter in steps.each(interfere):
-        versions[:] = [(counter, b"b")]
+        versions[:] = [Version(counter, b"b")]
         writer.write_replica("x", 1, versions[0], b"red")
 
         found = tuple(client.read_replica("x", 1).version)
@@ -623,13 +623,13 @@ def test_a_write_that_always_comes_second_is_not_forced_or_acknowledged(zookeepe
     def come_second(path, value, version=-1):
         assert version != -1, f"{KEEPS_THE_NEWEST}. A set of {path} has no condition."
         if counters:
-            client.write_replica("x", 1, (counters.pop(), b"a"), b"red")
+            client.write_replica("x", 1, Version(counters.pop(), b"a"), b"red")
         return send(path, value, version)
 
     writer.zk.set_async = come_second
 
     with suppress(TimeoutError):  # giving up is no acknowledgement
-        writer.write_replica("x", 1, (99, b"a"), b"pink")
+        writer.write_replica("x", 1, Version(99, b"a"), b"pink")
         assert holders(client, b"pink") == [1], (
             f"{NEEDS_W}. After many conflicts, /objects/x/replica_1 acknowledged pink without storing it."
         )
@@ -760,7 +760,7 @@ def test_a_role_may_crash_or_stall_after_any_step(zookeeper, client, role, fault
         write_on(client, b"red", FIRST)
         if role == "reader":  # it finds an unfinished write
             counter, _ = max(client.read_replica("x", i).version for i in FIRST)
-            client.write_replica("x", 1, (counter + 1, b"a"), b"pink")
+            client.write_replica("x", 1, Version(counter + 1, b"a"), b"pink")
         process = zookeeper.start(victim)
         eventlet.sleep(1.5)
 

@@ -1,4 +1,4 @@
-"""These tests make a wrong edit in a script, and check that its test's report names the broken guarantee."""
+"""These tests edit a script. A harmless edit must pass, and a wrong one's report must name the guarantee."""
 
 import os
 import shutil
@@ -72,17 +72,29 @@ WRONG_EDITS = {
 }
 
 
-@pytest.mark.parametrize("edit", WRONG_EDITS)
-def test_the_report_of_a_wrong_edit_names_the_broken_guarantee(edit, tmp_path):
-    name, old, new, selection, guarantee = WRONG_EDITS[edit]
+def run_edited(name, old, new, tmp_path, *selection):
     code = (ROOT / f"demo_{name}.py").read_text(encoding="utf-8")
     assert code.count(old) == 1
     (tmp_path / f"demo_{name}.py").write_text(code.replace(old, new), encoding="utf-8")
     shutil.copy(ROOT / "tests" / "scripts" / f"test_{name}.py", tmp_path)
     plugin = ("-p", "no:k8s_zk_template", "-p", "lab._testing.plugin")
-    options = ("--zookeeper", "simulated", "-x", "--tb=line", "-k", selection)
+    options = ("--zookeeper", "simulated", "-x", "--tb=line", *selection)
     variables = surroundings("PYTEST_ADDOPTS") | {"PYTHONPATH": os.fspath(ROOT)}
+    return python("-m", "pytest", *plugin, *options, cwd=tmp_path, env=variables)
 
-    process = python("-m", "pytest", *plugin, *options, cwd=tmp_path, env=variables)
+
+@pytest.mark.parametrize("edit", WRONG_EDITS)
+def test_the_report_of_a_wrong_edit_names_the_broken_guarantee(edit, tmp_path):
+    name, old, new, selection, guarantee = WRONG_EDITS[edit]
+
+    process = run_edited(name, old, new, tmp_path, "-k", selection)
 
     assert (process.returncode, guarantee in process.stdout) == (1, True), process.stdout
+
+
+def test_the_script_may_use_the_fields_of_a_version(tmp_path):
+    with_fields = "encode(Version(version.counter, version[1]), value)"
+
+    process = run_edited(HARD, "encode(version, value)", with_fields, tmp_path, "--zookeeper-seed=1")
+
+    assert process.returncode == 0, process.stdout
