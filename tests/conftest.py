@@ -26,7 +26,7 @@ from app.zookeeper import client as zk
 from app.zookeeper.environment import current_environment
 from app.zookeeper.fault_injection_link import Link
 from lab._testing import servers as zookeeper_servers
-from lab._testing.run_request import SERVER_PLUGIN
+from lab._testing.runner.run_request import SERVER_PLUGIN
 from tests import parts, scheduling, simulated_run, time_limit
 from tests.chromium import axe, browser
 from tests.commands import ROOT

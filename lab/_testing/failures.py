@@ -15,8 +15,8 @@ from eventlet import getcurrent, greenpool, greenthread, hubs
 from eventlet.green import threading as green_threading
 from greenlet import GreenletExit
 
-from lab._testing import process_threads
-from lab._testing.in_process.thread_hooks import watch_green_threads, watch_threads
+from lab._testing.imitated import process_threads
+from lab._testing.real.in_process.thread_hooks import watch_green_threads, watch_threads
 
 # The loggers that report an exception in a watch or a callback. A state listener's is caught in listeners.py.
 _LOGGERS = ("kazoo.handlers.eventlet", "kazoo.recipe.watchers", "kazoo.recipe.cache", "concurrent.futures")

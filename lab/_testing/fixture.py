@@ -14,16 +14,16 @@ from kazoo.client import KazooClient
 from app.checker.history import Recorder
 from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults, generate_faults, log_uniform
 from app.trace import hooks
-from lab._testing import process_threads
-from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
 from lab._testing.faulty_client import FaultyClient
-from lab._testing.imitated_processes import ImitatedProcess
+from lab._testing.imitated import process_threads
+from lab._testing.imitated.imitated_processes import ImitatedProcess
 from lab._testing.plain_clients import before_each_request
 from lab._testing.processes import Process, Program, find_program, process_name
-from lab._testing.real_processes import RealProcess, RealSettings
+from lab._testing.real.real_processes import RealProcess, RealSettings
+from lab._testing.real.remote_clients import RemoteClient
 from lab._testing.recorded_history import Errors, RecordedHistory
-from lab._testing.remote_clients import RemoteClient
+from lab._testing.runner.blocking_calls import BlockingCalls
 
 _SESSION_TIMEOUT_S = 4.0  # the shortest that a server with default settings grants
 _SHORTEST_FAULT_S = 0.005

@@ -15,7 +15,7 @@ from kazoo.client import CLOSED_STATES
 from kazoo.handlers.utils import AsyncResult
 from kazoo.protocol.states import KeeperState
 
-from lab._testing import process_threads
+from lab._testing.imitated import process_threads
 
 _MISTAKE = (
     "a state listener waits for its own client, which cannot answer until the listener returns: "

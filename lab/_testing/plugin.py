@@ -18,8 +18,8 @@ import pytest
 from _pytest.skipping import evaluate_skip_marks
 
 from . import process_choice, servers
-from .run_client import RunClient, RunResult
-from .run_request import SERVER_PLUGIN, RunRequest, add_section
+from .runner.run_client import RunClient, RunResult
+from .runner.run_request import SERVER_PLUGIN, RunRequest, add_section
 
 if TYPE_CHECKING:
     from .fixture import ZooKeeperFixture

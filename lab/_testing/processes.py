@@ -14,9 +14,9 @@ from kazoo.client import KazooClient
 
 from app.checker.history import Recorder
 from app.trace import hooks
-from lab._testing import process_threads
 from lab._testing.failures import Failures
-from lab._testing.process_interpreter import KILLED
+from lab._testing.imitated import process_threads
+from lab._testing.imitated.process_interpreter import KILLED
 
 Program = str | os.PathLike[str] | Callable[..., Any]
 _LONGEST_QUOTE = 200

@@ -29,9 +29,9 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
     """Run ``script`` with its ``arguments``, with all randomness from ``seed``. Return the exit status."""
     begin(int(seed))
     # These modules import kazoo, which must find the virtual clocks.
-    from lab._testing.blocking_calls import BlockingCalls
-    from lab._testing.green_threads import join_threads
     from lab._testing.plain_clients import Redirection
+    from lab._testing.runner.blocking_calls import BlockingCalls
+    from lab._testing.runner.green_threads import join_threads
 
     def stop(message: str, status: int = _USAGE) -> NoReturn:
         sys.stdout.flush()

@@ -26,7 +26,7 @@ def test_itself(zookeeper):
 """
 WITHOUT_POLICIES = """
 from asyncio import events
-from lab._testing.green_threads import patch_threads
+from lab._testing.runner.green_threads import patch_threads
 
 for name in [name for name in vars(events) if "policy" in name.lower()]:
     delattr(events, name)

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from lab._testing.run_server import _proxy_setting
+from lab._testing.runner.run_server import _proxy_setting
 from tests.lab.testing.student_folder import new_folder, run_pytest
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="Windows does not fork")

@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from lab._testing import process_choice
-from lab._testing.in_process.children import skips_sitecustomize
+from lab._testing.real.in_process.children import skips_sitecustomize
 from tests.lab.testing.student_folder import new_folder, pytest_process
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="Windows has no real processes")

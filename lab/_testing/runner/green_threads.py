@@ -47,7 +47,7 @@ def patch_threads(is_simulated: bool, sleep: Callable[[float], None]) -> None:
     green_thread._ThreadHandle.join = _join
     _separate_event_loops()
     if is_real and has_poll:
-        from lab._testing.other_processes import patch_waits
+        from lab._testing.runner.other_processes import patch_waits
 
         patch_waits(old_selectors, sleep)
 

@@ -25,7 +25,7 @@ from eventlet.green import os as green_os, time as green_time
 from eventlet.greenio import GreenSocket
 from eventlet.lock import Lock
 
-from lab._testing import system_waits as waits
+from lab._testing.runner import system_waits as waits
 
 
 class _Replacement:

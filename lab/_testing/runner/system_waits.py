@@ -20,7 +20,7 @@ from typing import Any, Self
 import eventlet
 from eventlet import hubs, patcher
 
-from lab._testing.process_threads import owner_of
+from lab._testing.imitated.process_threads import owner_of
 
 Call = Callable[..., Any]
 Sleep = Callable[[float], None]

@@ -29,15 +29,15 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import pytest
 from _pytest._code.code import ReprEntryNative
 
-from lab._testing import measured_lines
-from lab._testing.failure_text import failure_text
 from lab._testing.own_modules import hide_project, hide_tool_frames
-from lab._testing.run_request import SERVER_PLUGIN, RunRequest, add_section
-from lab._testing.run_supervision import supervise
+from lab._testing.runner import measured_lines
+from lab._testing.runner.failure_text import failure_text
+from lab._testing.runner.run_request import SERVER_PLUGIN, RunRequest, add_section
+from lab._testing.runner.run_supervision import supervise
 from lab.simulated.__main__ import begin
 
 if TYPE_CHECKING:
-    from lab._testing.single_run import SingleRun
+    from lab._testing.runner.single_run import SingleRun
 
 # Options that concern only the user's own pytest process, including those of common plugins.
 _NEUTRAL_OPTIONS = {
@@ -95,12 +95,12 @@ class _RunServer:
         if is_simulated:
             begin(0)
         # These modules import kazoo, which must find the virtual clocks.
-        from lab._testing.blocking_calls import BlockingCalls
         from lab._testing.failures import Failures
-        from lab._testing.green_threads import separate_children
-        from lab._testing.imported_clients import ImportedClients
         from lab._testing.plain_clients import Redirection
-        from lab._testing.single_run import SingleRun
+        from lab._testing.runner.blocking_calls import BlockingCalls
+        from lab._testing.runner.green_threads import separate_children
+        from lab._testing.runner.imported_clients import ImportedClients
+        from lab._testing.runner.single_run import SingleRun
 
         self._blocking = BlockingCalls(lambda message: self._failures.refuse(message), is_simulated)
         self._failures: Failures = Failures()

@@ -13,7 +13,8 @@ from typing import Any
 
 import pytest
 
-from . import measured_lines, servers
+from .. import servers
+from . import measured_lines
 from .run_request import BLOCKED_LINKS_ADVICE, OUR_HASH_SEED, RunRequest
 
 _LINES_OF_A_STACK = 8
@@ -98,7 +99,7 @@ class RunClient:
         self._log = Path(folder, "log")
         with self._log.open("ab") as log:
             self._process = subprocess.Popen(
-                [sys.executable, "-m", "lab._testing.run_server"],
+                [sys.executable, "-m", "lab._testing.runner.run_server"],
                 cwd=self._config.invocation_params.dir,
                 env=servers._environment() | {"PYTHONHASHSEED": OUR_HASH_SEED if hosts else "0"},  # noqa: SLF001
                 stdin=subprocess.PIPE,

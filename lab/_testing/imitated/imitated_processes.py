@@ -14,12 +14,12 @@ from typing import Any
 import eventlet
 
 from app.checker.history import Recorder
-from lab._testing import process_threads
-from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
-from lab._testing.green_threads import join_threads
-from lab._testing.process_interpreter import KILLED, Interpreter
+from lab._testing.imitated import process_threads
+from lab._testing.imitated.process_interpreter import KILLED, Interpreter
 from lab._testing.processes import Process
+from lab._testing.runner.blocking_calls import BlockingCalls
+from lab._testing.runner.green_threads import join_threads
 
 # After SIGCONT, the program and kazoo's threads race. A seed chooses one of these delays for the program.
 _WAKING_DELAYS_S = (0, 0, 0.001, 0.01)

@@ -25,16 +25,16 @@ from app.checker.history import Recorder
 from app.settings import zk_auth
 from app.trace import hooks
 from app.zookeeper.environment import current_environment
-from lab._testing import remote_errors
 from lab._testing.failures import Failures
+from lab._testing.imitated.process_threads import belonging_to
 from lab._testing.listeners import _EXIT, _MISTAKE
 from lab._testing.plain_clients import _RECONNECT_S
-from lab._testing.process_threads import belonging_to
 from lab._testing.processes import Process
-from lab._testing.real_channel import Channel
-from lab._testing.remote_clients import RemoteClient, Twin
-from lab._testing.run_request import BLOCKED_LINKS_ADVICE, OUR_HASH_SEED
-from lab._testing.run_supervision import GROUPS, signal_groups
+from lab._testing.real import remote_errors
+from lab._testing.real.real_channel import Channel
+from lab._testing.real.remote_clients import RemoteClient, Twin
+from lab._testing.runner.run_request import BLOCKED_LINKS_ADVICE, OUR_HASH_SEED
+from lab._testing.runner.run_supervision import GROUPS, signal_groups
 
 _REFUSALS = {
     "listener waits": _MISTAKE,

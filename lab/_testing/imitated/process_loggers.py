@@ -7,7 +7,7 @@ import logging
 import sys
 from typing import Any
 
-from lab._testing.process_threads import ProcessThreads, current
+from lab._testing.imitated.process_threads import ProcessThreads, current
 
 _SETTINGS = ("level", "handlers", "disabled", "propagate")
 

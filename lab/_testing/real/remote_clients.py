@@ -20,7 +20,7 @@ from kazoo.protocol.states import KeeperState
 from app.trace import hooks
 from app.zookeeper.tracing import TracedClient, TracedConnection
 from lab._testing.faulty_client import FaultyClient
-from lab._testing.in_process.clients import ROUND_TRIP
+from lab._testing.real.in_process.clients import ROUND_TRIP
 
 _LOOK_S = 0.1  # how often a wait for a round trip checks that the client still runs
 

@@ -27,11 +27,11 @@ import eventlet
 from eventlet import patcher
 
 from app._project.folders import TOP
-from lab._testing.blocking_calls import BlockingCalls
+from lab._testing.imitated.process_loggers import separate_loggers
+from lab._testing.imitated.process_threads import ProcessThreads, current
+from lab._testing.imitated.process_variables import copy_variables
 from lab._testing.own_modules import is_installed
-from lab._testing.process_loggers import separate_loggers
-from lab._testing.process_threads import ProcessThreads, current
-from lab._testing.process_variables import copy_variables
+from lab._testing.runner.blocking_calls import BlockingCalls
 
 KILLED = -9
 _FIRST_PID = 5_000_001  # above the largest id of a real process

@@ -16,7 +16,7 @@ from eventlet import hubs
 from kazoo import security
 from kazoo.protocol import serialization
 
-from lab._testing.in_process import channel
+from lab._testing.real.in_process import channel
 
 _LONGEST_FOLDER = 80  # a socket's path has at most 103 bytes on macOS
 

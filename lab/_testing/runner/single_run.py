@@ -18,16 +18,16 @@ from app.checker.history import HistoryError
 from app.checker.verdict import Verdict
 from app.os_support import raise_open_file_limit
 from app.trace.recording import build_trace, start_recording, stop_recording
-from lab._testing.blocking_calls import BlockingCalls
 from lab._testing.failures import Failures
 from lab._testing.fixture import ZooKeeperFixture
-from lab._testing.green_threads import join_threads
+from lab._testing.imitated.process_threads import belonging_to, owner_of
 from lab._testing.own_modules import is_users
-from lab._testing.process_threads import belonging_to, owner_of
 from lab._testing.processes import Process
-from lab._testing.real_processes import RealProcess, RealSettings, real_waiting_lines, stall_sections
-from lab._testing.root_znode import root_znode
-from lab._testing.run_request import RunRequest
+from lab._testing.real.real_processes import RealProcess, RealSettings, real_waiting_lines, stall_sections
+from lab._testing.runner.blocking_calls import BlockingCalls
+from lab._testing.runner.green_threads import join_threads
+from lab._testing.runner.root_znode import root_znode
+from lab._testing.runner.run_request import RunRequest
 from lab.simulated import clock
 from lab.simulated.environment import install_environment
 

@@ -5,7 +5,7 @@ import sys
 from functools import cache, partial
 from typing import Any
 
-from lab._testing.process_threads import OwnValues
+from lab._testing.imitated.process_threads import OwnValues
 
 # Python's audit events before a child inherits the variables of the C library, which all processes share.
 _NEW_CHILD = frozenset(("subprocess.Popen", "os.system", "os.fork", "_posixsubprocess.fork_exec"))

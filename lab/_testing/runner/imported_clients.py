@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from functools import cached_property
 from typing import Any, NoReturn
 
-from lab._testing.root_znode import root_znode
+from lab._testing.runner.root_znode import root_znode
 
 _REMEDY = (
     "this client was created when its module was imported, so it belongs to no test and meets no fault: "

@@ -1,0 +1,1 @@
+"""This package imitates a process with a group of green threads, inside the process of the test."""

@@ -1,0 +1,1 @@
+"""This package runs a script as a process of the operating system, under the control of the test."""
