@@ -1,1 +1,1 @@
-"""This package runs a test in a process of its own, in which all threads are green."""
+"""This package runs a test in a process of its own, where green threads replace its threads."""
