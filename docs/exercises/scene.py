@@ -1,4 +1,6 @@
-"""This module provides what the scenarios of the exercises share. A scenario is a demo with one act.
+"""This module supports scenarios that users have written in Python. Such a scenario is a demo with one act.
+
+The shipped exercises are scenario files for ``make play``, and do not use this module.
 
 A scenario is scripted: each fault is injected at exactly the point where it exposes the bug, so one run is
 enough. Without the exercise's patch, a scenario ends with ``VERDICT held`` and exit status 0. With the patch,
