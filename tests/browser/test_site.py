@@ -13,6 +13,7 @@ from proof.bench.site_loading import SITE
 from tests.browser.pages import accessibility_faults, confined, open_page, replace_code, result
 from tests.commands import ROOT, python
 from tests.homework.eventual_answers import RIGHT
+from tests.homework.habits import with_habits
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -85,6 +86,14 @@ def test_assignment_can_be_graded_solved_and_saved(tab, site, tmp_path):
     assert saved.value.path().read_text(encoding="utf-8").strip() == RIGHT.strip()
     tab.reload()
     assert "def newer" in tab.locator(".cm-content").text_content()
+
+
+def test_an_answer_that_prints_and_writes_files_passes_the_test_cases(tab, site):
+    tab.goto(f"{site}/homework.html?assignment=eventual")
+    replace_code(tab, with_habits(RIGHT, "newer"))
+    tab.locator("#options button:text('Grade')").click()
+    tab.locator("[data-function=newer][data-status]").wait_for()
+    assert tab.locator("[data-function=newer]").get_attribute("data-status") == "passed"
 
 
 def test_browser_without_stack_switching_says_so_judges_and_grades_half(tab, site):

@@ -24,6 +24,7 @@ from proof.mutants import copy_source_tree
 from tests.conftest import ROOT
 from tests.homework import handed_in, quorum_answers
 from tests.homework.classes import MOODLE, ONE, TWO, FakeRunner, zipped
+from tests.homework.habits import with_habits
 
 RIGHT = quorum_answers.RIGHT
 # No function is correct, so that this file is graded without a simulation.
@@ -262,7 +263,7 @@ def test_hostile_solutions_get_a_row_each_and_affect_nobody(tmp_path, monkeypatc
         (folder / name).mkdir(parents=True)
         (folder / name / "quorum.py").write_text(source, encoding="utf-8")
     (folder / "nobody").mkdir()
-    (folder / "right" / "mine.py").write_text(f"print('here')\n{RIGHT}", encoding="utf-8")
+    (folder / "right" / "mine.py").write_text(with_habits(RIGHT, "newest"), encoding="utf-8")
 
     assert main(["collect", str(folder), "--csv", "table.csv"]) == 0
     assert table() == dict.fromkeys([*HOSTILE, "nobody"], "0") | {"right": "100", "wrong": "13"}
