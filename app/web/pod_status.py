@@ -23,13 +23,14 @@ from app.consistency.quorum import N
 from app.errors import Malformed
 from app.web.what_happened_log import now_ms
 from app.zookeeper import client as zk, paths
-from app.zookeeper.reconcile import _MAX_MESSAGE_CHARS, PacedWatcher
+from app.zookeeper.reconcile import PacedWatcher
 from app.zookeeper.root_znodes import children
 
 _PAUSE_S = 0.04
 # Any ZooKeeper client can write to /nodes, so limit the number of pods and the length of each field.
 _MAX_PODS = 50
 _MAX_TEXT_LENGTH = 100
+_MAX_LINE_LENGTH = 500  # as long as a line of ActiveErrors, whose end may be the remedy
 _MAX_JOBS = 10
 _MAX_ERRORS = 5
 _MAX_SIZES = 50
@@ -161,7 +162,7 @@ def _epoch(found: tuple[bytes, Any] | None) -> dict[str, Any]:
 
 
 def _lines(value: Any, most: int) -> list[str]:
-    return [str(line)[:_MAX_MESSAGE_CHARS] for line in value[:most]] if isinstance(value, list) else []
+    return [str(line)[:_MAX_LINE_LENGTH] for line in value[:most]] if isinstance(value, list) else []
 
 
 def _number(value: Any) -> int | None:
