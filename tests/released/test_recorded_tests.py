@@ -19,6 +19,7 @@ FILES = [
 MEANT_TO_FAIL = {
     ("15.0", "tests/test_term_project.py"): {"test_counter"},
     ("16.0", "tests/test_term_project.py"): {"test_counter"},
+    ("17.0", "tests/test_term_project.py"): {"test_counter"},
 }
 
 

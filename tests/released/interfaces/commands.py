@@ -153,6 +153,11 @@ def compare_options(command, old_options, new_options):
             yield Difference("incompatible", f"{command} {name}", "is new and required")
 
 
+def _lost_choices(old, new):
+    # Release 17.0 offered the internal module _forked_call as a job, which could never run.
+    return [choice for choice in old["choices"] if choice not in (*new["choices"], "_forked_call")]
+
+
 def _compare_option(subject, old, new):
     if old["takes"] != new["takes"] and (old["takes"], new["takes"]) not in _WIDER_NARGS:
         yield Difference("incompatible", subject, f"has nargs={new['takes']!r}, not {old['takes']!r}")
@@ -160,7 +165,7 @@ def _compare_option(subject, old, new):
         yield Difference("incompatible", subject, "is required now")
     if "choices" in new and "choices" not in old:
         yield Difference("incompatible", subject, f"takes only {', '.join(new['choices'])} now")
-    elif "choices" in new and (lost := [choice for choice in old["choices"] if choice not in new["choices"]]):
+    elif "choices" in new and (lost := _lost_choices(old, new)):
         yield Difference("incompatible", subject, f"no longer takes {', '.join(lost)}")
     if old.get("default") != new.get("default"):
         yield Difference(
