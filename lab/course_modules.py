@@ -12,15 +12,13 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from app._old_names import OldNames
-from app._project.folders import EXAMPLES as EXAMPLES, TOP as TOP
+from app._project.folders import EXAMPLES as EXAMPLES, IGNORE_CWD, TOP as TOP
 from app._project.protocols import PROTOCOLS
 
 # The three scripts, by their names in the course.
 DEMOS = {protocol.demo: protocol.script for protocol in PROTOCOLS.values() if protocol.script}
 # The folders of the other demos that the container image includes. They run only if they are named.
 _IN_IMAGE = (TOP / "app" / "demo" / "causal",)
-# The grader sets this environment variable, because a submission may write any file to the current directory.
-_IGNORE_CWD = "_LAB_IGNORE_CWD"
 
 
 def scripts() -> dict[str, Path]:
@@ -29,7 +27,7 @@ def scripts() -> dict[str, Path]:
     If two scripts have the same name, the one in the current directory is preferred.
     """
     folders = [*_IN_IMAGE, EXAMPLES, *sorted(EXAMPLES.glob("*/")), TOP]
-    folders += [] if _IGNORE_CWD in os.environ else [Path.cwd()]
+    folders += [] if IGNORE_CWD in os.environ else [Path.cwd()]
     found = [script for folder in folders for script in sorted(folder.glob("demo_*.py"))]
     built_in = {TOP / script for script in DEMOS.values()}
     return {script.stem.removeprefix("demo_"): script for script in found if script not in built_in}

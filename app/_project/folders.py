@@ -9,6 +9,10 @@ TOP = Path(__file__).resolve().parents[2]
 EXAMPLES = TOP / "docs" / "examples"
 EXERCISES = TOP / "docs" / "exercises"
 
+# With this environment variable, no course module is taken from the current directory. The grader sets the
+# variable, because a submission may write any file there.
+IGNORE_CWD = "_LAB_IGNORE_CWD"
+
 # The top-level packages. Each may import only those before it.
 PACKAGES = ("app", "lab", "proof", "homework", "docs", "browser")
 

@@ -15,6 +15,7 @@ from io import StringIO
 from pathlib import Path
 from runpy import run_path
 
+from app._project.folders import IGNORE_CWD
 from app.checker.verdict import Verdict
 from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.console import LABELS, report
@@ -29,7 +30,7 @@ from homework.grading.isolated_run import (
 from homework.grading.result import FunctionResult, Result, StepName
 from homework.grading.rubric import Run
 from homework.grading.submission._streams import own_streams
-from lab.course_modules import _IGNORE_CWD, EXAMPLES
+from lab.course_modules import EXAMPLES
 from proof.mutants import TOP
 
 _OnRun = Callable[[int, int], object]
@@ -128,7 +129,7 @@ def _install_function(name: str, answer: str, function: str) -> None:
 def _in_working_folder() -> Iterator[None]:
     """Keep the submission's files apart from ours, as ``run_isolated`` does for a child."""
     sys.path[:] = [str(Path(entry).absolute()) for entry in sys.path]  # "" would follow the current directory
-    os.environ[_IGNORE_CWD] = "1"
+    os.environ[IGNORE_CWD] = "1"
     with _working_folder(TOP) as folder, chdir(folder):
         yield
 

@@ -17,7 +17,7 @@ from pkgutil import iter_modules
 from tempfile import TemporaryDirectory, TemporaryFile, mkdtemp
 
 from app._old_names import OldNames
-from app._project.folders import FOR_GRADING
+from app._project.folders import FOR_GRADING, IGNORE_CWD
 from app._project.protocols import PROTOCOLS
 from app.errors import BadSettingError
 from app.os_support import IS_POSIX, REPRODUCIBLE_ENVIRONMENT
@@ -29,7 +29,7 @@ from homework.grading.submission import (
     load_assignment as load_assignment,
     reference_functions,
 )
-from lab.course_modules import _IGNORE_CWD, EXAMPLES, companion_modules, path_in_copy, scripts
+from lab.course_modules import EXAMPLES, companion_modules, path_in_copy, scripts
 from lab.demos import VERDICTS
 from lab.interrupts import wait_for_exit
 from proof.mutants import TOP, Mutant, copy_source_tree
@@ -141,7 +141,7 @@ def _run(
         **REPRODUCIBLE_ENVIRONMENT,
         "PYTHONPATH": str(workdir.resolve()),
         "PYTHONSAFEPATH": "1",  # import nothing from the current directory
-        _IGNORE_CWD: "1",
+        IGNORE_CWD: "1",
         "PYTHONUNBUFFERED": "1",
         "PYTHONDONTWRITEBYTECODE": "",  # a later step uses the bytecode that an earlier step has compiled
     }
