@@ -18,7 +18,8 @@ from eventlet.lock import Lock
 from eventlet.patcher import is_monkey_patched
 from kazoo.retry import KazooRetry
 
-from lab._testing.runner import green_threads, process_threads
+from lab._testing.imitated import process_threads
+from lab._testing.runner import green_threads
 
 _TYPING_S = 5  # the simulated time for which input() waits
 _PROCESS = "another process (subprocess, multiprocessing or os.fork)"
