@@ -65,6 +65,8 @@ def _changed_paths(event: str, arguments: tuple[Any, ...]) -> list[object]:
     Deleting and renaming count too, or the copy could end between removing a file and writing its successor.
     """
     match event, arguments:
+        case "open", (int() | os.devnull, *_):  # a descriptor is a pipe, or a file that is open already
+            return []
         case "open", (path, _, flags) if flags & (os.O_WRONLY | os.O_RDWR):
             return [path]
         case "os.rename", (source, target, *_):

@@ -61,3 +61,9 @@ def test_one_run_is_one_step_of_an_iteration(way, tmp_path):
     job.model.write_text("0")
 
     assert [local_output(job, tmp_path) for _ in range(3)] == [b"1", b"2", b"3"]
+
+
+@pytest.mark.parametrize("write", ["subprocess.run(['sort'], input=b'a')", "open(os.devnull, 'w').close()"])
+def test_a_write_that_changes_no_file_does_not_end_the_check(write, tmp_path):
+    with pytest.raises(ValueError, match="keeps state"):
+        run_with(f"import os, subprocess; {write}; seen.append(1); return bytes(seen)", tmp_path)
