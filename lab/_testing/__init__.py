@@ -1,8 +1,8 @@
 """This package is the pytest plugin that runs tests on real or simulated ZooKeeper servers.
 
 pytest loads ``plugin``, which an installation reaches through ``entry_point``. Installations and students'
-copies name these two modules, so their paths must stay. ``servers`` chooses real or simulated servers, and
-``process_choice`` chooses real or imitated processes.
+copies name these two modules, so their paths must stay. A clone reaches the plugin through ``in_clone``.
+``servers`` chooses real or simulated servers, and ``process_choice`` chooses real or imitated processes.
 
 A test receives the object in ``fixture``. Each kazoo client reaches the servers through a proxy of its own,
 its *link*, into which ``faulty_client`` injects faults. ``zookeeper.start`` returns the interface in

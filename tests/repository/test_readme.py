@@ -51,6 +51,10 @@ def run_crash_test(clone, file, command, **variables):
     _, test = (block.text for block in blocks("README.md") if block.kind == "python")
     (clone / file).parent.mkdir(exist_ok=True)
     (clone / file).write_text(test, encoding="utf-8")
+    return run_pytest(clone, command, **variables)
+
+
+def run_pytest(clone, command, **variables):
     # Like the program pytest, -P keeps the working directory off the import path.
     words = clone / ".venv/bin/python", "-P", "-m", *shlex.split(command)
     hidden = "PYTHONPATH", "PYTEST_ADDOPTS", "TEST_TIMES"
@@ -69,6 +73,34 @@ def test_the_crash_test_passes_in_any_folder_of_the_clone(clone, folder):
     file = f"{folder}/test_mine.py"
     command = f"pytest --zookeeper simulated --zookeeper-seed 1 {file}"
     assert " 1 passed in " in run_crash_test(clone, file, command)
+
+
+@pytest.mark.parametrize("fixture", ["", "zookeeper"])
+@pytest.mark.parametrize("modules", [".", "src"], ids=["beside the test", "on PYTHONPATH"])
+def test_a_program_in_the_clone_may_have_modules_named_like_ours(clone, modules, fixture, tmp_path):
+    folder = clone / tmp_path.name
+    (folder / "src").mkdir(parents=True)
+    for name in ("app", "lab"):
+        (folder / modules / f"{name}.py").write_text("MINE = True", encoding="utf-8")
+    test = f"import app, lab\ndef test_it({fixture}): assert app.MINE and lab.MINE"
+    (folder / "test_mine.py").write_text(test, encoding="utf-8")
+    command = f"pytest {folder.name} --zookeeper simulated --zookeeper-seed 1"
+    assert " 1 passed in " in run_pytest(clone, command, PYTHONPATH=str(folder / "src"))
+
+
+@pytest.mark.parametrize("plugin", ["lab._testing.plugin", "k8s_zk_template._testing.entry_point"])
+def test_a_user_may_load_the_plugin_too(clone, plugin):
+    command = f"pytest -p {plugin} --zookeeper simulated --zookeeper-seed 1 test_mine.py"
+    assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command)
+
+
+def test_a_users_own_fixture_zookeeper_is_preferred(clone):
+    (clone / "own").mkdir()
+    (clone / "own/conftest.py").write_text(
+        "import pytest\n@pytest.fixture\ndef zookeeper(): return 7", "utf-8"
+    )
+    (clone / "own/test_mine.py").write_text("def test_it(zookeeper): assert zookeeper == 7", "utf-8")
+    assert " 1 passed in " in run_pytest(clone, "pytest own")
 
 
 @pytest.mark.slow
