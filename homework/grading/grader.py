@@ -181,7 +181,7 @@ def run_cases(
     while True:
         command = "homework.grading.case_runner", name, str(workdir.resolve() / file), str(LOOP_S), *fatal
         status, output = isolated_run.run_isolated(
-            *command, workdir=workdir, within_s=CASES_S, sandbox=sandbox
+            *command, workdir=workdir, within_s=CASES_S, sandbox=sandbox, _temporary_cwd=True
         )
         lines = output.splitlines()
         with suppress(ValueError):  # the process ended before it reported on all functions

@@ -8,8 +8,9 @@ import subprocess
 import sys
 import time
 from collections.abc import Collection, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from hashlib import sha256
 from importlib.util import cache_from_source
 from pathlib import Path
@@ -114,9 +115,9 @@ def _working_folder(project: Path, sandbox: Sandbox = UNRESTRICTED) -> Iterator[
 
 
 def run_isolated(
-    *words: str, workdir: Path, within_s: float, sandbox: Sandbox = UNRESTRICTED
+    *words: str, workdir: Path, within_s: float, sandbox: Sandbox = UNRESTRICTED, _temporary_cwd: bool = False
 ) -> tuple[int | None, str]:
-    """Run a Python module of the copied project in a child process, which starts in a temporary directory.
+    """Run a Python module of the copied project in a child process.
 
     Afterwards the whole process group is killed, so that processes started by the submission do not remain.
 
@@ -125,29 +126,37 @@ def run_isolated(
         workdir: The directory of the copy.
         within_s: The time limit, which the sandbox's deadline may shorten.
         sandbox: The user and the deadline of the process.
+        _temporary_cwd: Whether the process starts in a temporary directory instead of ``workdir``. This
+            argument is private to the grader, which sets it whenever a submission runs.
 
     Returns:
         The exit status (None on timeout), and the combined stdout and stderr.
     """
-    return _run(words, workdir, within_s, sandbox, subprocess.STDOUT)
+    return _run(words, workdir, within_s, sandbox, subprocess.STDOUT, temporary_cwd=_temporary_cwd)
 
 
 def _run(
-    words: Collection[str], workdir: Path, within_s: float, sandbox: Sandbox, stderr: int
+    words: Collection[str],
+    workdir: Path,
+    within_s: float,
+    sandbox: Sandbox,
+    stderr: int,
+    temporary_cwd: bool = True,
 ) -> tuple[int | None, str]:
     """Do the work of :func:`run_isolated`, and send the standard error to the descriptor ``stderr``."""
     environment = {
         **os.environ,
         **REPRODUCIBLE_ENVIRONMENT,
         "PYTHONPATH": str(workdir.resolve()),
-        "PYTHONSAFEPATH": "1",  # import nothing from the current directory
-        IGNORE_CWD: "1",
         "PYTHONUNBUFFERED": "1",
         "PYTHONDONTWRITEBYTECODE": "",  # a later step uses the bytecode that an earlier step has compiled
     }
+    if temporary_cwd:  # import nothing from there
+        environment |= {"PYTHONSAFEPATH": "1", IGNORE_CWD: "1"}
+    cwd = _working_folder(workdir, sandbox) if temporary_cwd else nullcontext(workdir)
     user, group = sandbox.account or (None, None)
     within_s = max(0.0, min(within_s, sandbox.deadline - time.monotonic()))
-    with TemporaryFile() as output, _working_folder(workdir, sandbox) as folder:
+    with TemporaryFile() as output, cwd as folder:
         with subprocess.Popen(
             [sys.executable, "-m", *words], cwd=folder, env=environment,
             user=user, group=group, extra_groups=[] if sandbox.account else None,
@@ -247,9 +256,9 @@ def run_simulation(
     if sandbox.account:  # the only directory of the copy that the submission may write to
         os.chown(drawn.parent, *sandbox.account)
     command = ["proof", "simulate", "--json", "--world", assignment.world, "--seeds", str(assignment.seeds)]
+    command += ["--timeline", str(drawn)]
     command += [] if timeline else ["--no-shrink"]
     command += ["--cpu", "--seconds", f"{_SIMULATED_S:g}", "--from", str(first)]
-    command += ["--timeline", str(drawn)]
     with TemporaryFile() as stderr:  # the submission's functions can print there, but not to the output
         status, output = _run(command, workdir, _SIMULATION_LIMIT_S, sandbox, stderr.fileno())
         stderr.seek(0)
@@ -288,11 +297,12 @@ def run_demo(name: str, workdir: Path, sandbox: Sandbox = UNRESTRICTED, timeline
     in_copy = script.relative_to(TOP) if is_shipped else script.name
     # `lab demo` would import the project three times before it runs this command.
     command = "lab.simulated", "1", str(workdir.resolve() / in_copy), "--protocol", "full"
-    status, output = run_isolated(*command, workdir=workdir, within_s=_DEMO_S, sandbox=sandbox)
+    run_child = partial(run_isolated, workdir=workdir, within_s=_DEMO_S, sandbox=sandbox, _temporary_cwd=True)
+    status, output = run_child(*command)
     run = Run("The demo did not finish in time.") if status is None else demo_outcome(status, output)
     if run.is_violation and timeline is not None:
         replay = workdir.resolve() / "demo-replay.html"
-        run_isolated(*command, "--timeline", str(replay), workdir=workdir, within_s=_DEMO_S, sandbox=sandbox)
+        run_child(*command, "--timeline", str(replay))
         if replay.is_file():
             return replace(run, timeline=str(_copied(replay, timeline)))
     return run
@@ -313,7 +323,7 @@ def demo_outcome(status: int, output: str) -> Run:
 def describe_round_trips(file: Path, workdir: Path) -> str:
     """Describe the round trips that a submission to ``register`` needs, compared with the reference."""
     command = "homework.grading.register_cases", str(workdir.resolve() / file)
-    _, output = run_isolated(*command, workdir=workdir, within_s=_DEMO_S)
+    _, output = run_isolated(*command, workdir=workdir, within_s=_DEMO_S, _temporary_cwd=True)
     return output.strip() or "The round trips could not be counted."
 
 
