@@ -1,7 +1,7 @@
 """This module runs the grader in one Docker container for each solution.
 
 A container has no network, runs as an unprivileged user, and has limits on memory, processes, disk and time.
-It sees a read-only copy of the project and one student's files. This does not protect against a solution that
+It sees one student's files and a read-only copy of the project. This does not protect against a solution that
 is written to forge its own score, or against a vulnerability in the kernel or in Docker.
 """
 
@@ -32,6 +32,9 @@ from lab.zookeeper.ensemble import UnavailableError
 
 IMAGE = "zk-app:latest"  # the worker's image has every library that the grader needs
 _PROJECT, _SOLUTION = "/project", "/solution"
+# A solution may write a log next to its own file, so it runs from a copy in /tmp, whose size is limited.
+_COPY = "/tmp/solution"
+_AFTER_COPYING = ["/bin/sh", "-c", f'cp -R {_SOLUTION} {_COPY} && exec "$@"', "sh"]
 # The Dockerfile copies app and every script of the top folder here, which may include a solution.
 _IMAGE_SOURCES = "/app"
 _ALTERNATIVE = "To grade without Docker, add --no-container; the code then runs with your permissions"
@@ -127,7 +130,7 @@ class ContainerRunner:
     def _create(self, task: Task) -> Container:
         return self._engine.containers.create(
             IMAGE,
-            ["python3", *grader_arguments(task, _SOLUTION)],
+            [*_AFTER_COPYING, "python3", *grader_arguments(task, _COPY)],
             labels=labels_of(self._run),
             stdin_open=True,
             working_dir="/tmp",

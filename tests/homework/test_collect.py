@@ -32,7 +32,7 @@ WRONG = "def adopts(held, offered): return offered.counter > held.counter\n"
 # What a solution does before it defines correct functions, and a pattern for its row.
 HOSTILE = {
     "deletes": (
-        "import os, shutil\nshutil.rmtree({folder!r}, ignore_errors=True)\nos.remove(__file__)",
+        "import os, shutil\nshutil.rmtree({folder!r}, ignore_errors=True)\nos.remove('/solution/quorum.py')",
         "raised PermissionError",
     ),
     "exits": ("import os\nos._exit(0)", "status 0"),

@@ -7,6 +7,7 @@ from dataclasses import replace
 from importlib import import_module
 from itertools import combinations
 from pathlib import Path
+from stat import S_ISVTX, S_IWOTH
 
 import pytest
 
@@ -113,14 +114,34 @@ def test_gradescopes_separate_user_owns_its_working_folder_but_no_code(tmp_path,
     assert owners.value.args[0] == [NOBODY, 0, 0]
 
 
+@pytest.mark.linux("reading Gradescope's permissions")
+def test_gradescopes_separate_user_may_write_data_files_beside_its_code(tmp_path, monkeypatch):
+    def start(name, file, *_, **__):
+        paths = file.parent, file.with_name("debug.log"), file
+        raise InterruptedError([path.stat().st_mode & (S_ISVTX | S_IWOTH) for path in paths])
+
+    monkeypatch.setattr("homework.instructor.gradescope.InChildProcesses", start)
+    handed_in(eventual_answers.RIGHT, tmp_path).with_name("debug.log").touch()
+    with pytest.raises(InterruptedError) as modes:
+        next(reports("eventual", tmp_path, "", Sandbox((NOBODY, NOBODY))))
+    assert modes.value.args[0] == [S_ISVTX | S_IWOTH, S_IWOTH, 0]
+
+
 def test_a_later_run_does_not_see_a_written_file(tmp_path):
     (tmp_path / "writer.py").write_text("open('debug.log', 'x').close()", encoding="utf-8")
-    assert [run_isolated("writer", workdir=tmp_path, within_s=60)[0] for _ in range(2)] == [0, 0]
+    for _ in range(2):
+        assert run_isolated("writer", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
 
 
 def test_a_written_file_is_not_imported(tmp_path):
     (tmp_path / "writer.py").write_text("open('csv.py', 'w').close()\nfrom csv import reader", "utf-8")
-    assert run_isolated("writer", workdir=tmp_path, within_s=60) == (0, "")
+    assert run_isolated("writer", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
+
+
+def test_another_caller_of_run_isolated_starts_in_its_own_directory(tmp_path):
+    (tmp_path / "writer.py").write_text("open('result.txt', 'w').close()", encoding="utf-8")
+    run_isolated("writer", workdir=tmp_path, within_s=60)
+    assert (tmp_path / "result.txt").exists()
 
 
 def test_an_answer_can_read_a_file_in_homework_by_a_relative_path(tmp_path):
