@@ -10,19 +10,13 @@ from pathlib import Path
 
 import pytest
 
-_PLUGIN = "lab._testing.plugin"
-
 
 @pytest.hookimpl(wrapper=True)
-def pytest_load_initial_conftests(early_config: pytest.Config) -> Generator[None]:
-    """Load the plugin, unless an option or a conftest.py loads it."""
-    # The setting pythonpath has put the clone first, where it would hide the user's modules.
-    top = str(Path(__file__).parents[2])
-    if top in map(str, early_config.getini("pythonpath")):
-        sys.path.remove(top)
-        sys.path.append(top)
+def pytest_load_initial_conftests(early_config: pytest.Config, parser: pytest.Parser) -> Generator[None]:
+    """Load the plugin, unless it is loaded already or the user has an option --zookeeper of their own."""
+    # This entry of the setting pythonpath has led pytest here. From now on it would hide the user's modules.
+    sys.path[:] = [entry for entry in sys.path if Path(entry).parts[-2:] != ("lab", "..")]
     yield
-    manager = early_config.pluginmanager
-    installed_name = f"{__package__}.plugin"
-    if not (manager.has_plugin(_PLUGIN) or manager.has_plugin(installed_name)):
-        manager.register(import_module(installed_name), _PLUGIN)  # a later request by this name loads nothing
+    if not hasattr(parser.parse_known_args([]), "zookeeper"):
+        # With this name, a later request for the plugin does not load it a second time.
+        early_config.pluginmanager.register(import_module(f"{__package__}.plugin"), "lab._testing.plugin")

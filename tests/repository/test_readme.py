@@ -103,6 +103,30 @@ def test_a_users_own_fixture_zookeeper_is_preferred(clone):
     assert " 1 passed in " in run_pytest(clone, "pytest own")
 
 
+def test_a_users_package_app_needs_no_init_file(clone):
+    (clone / "plain/app").mkdir(parents=True)
+    (clone / "plain/app/store.py").write_text("MINE = True", "utf-8")
+    (clone / "plain/test_mine.py").write_text(
+        "from app.store import MINE\ndef test_it(): assert MINE", "utf-8"
+    )
+    assert " 1 passed in " in run_pytest(clone, "pytest plain")
+
+
+def test_a_user_may_put_the_top_folder_on_the_path(clone):
+    (clone / "top").mkdir()
+    (clone / "top/test_mine.py").write_text("import app\ndef test_it(): assert app.DEMO_PACKAGES", "utf-8")
+    assert " 1 passed in " in run_pytest(clone, "pytest -o pythonpath=. top")
+
+
+def test_a_user_may_have_an_option_zookeeper_of_their_own(clone):
+    conftest = "def pytest_addoption(parser): parser.addoption('--zookeeper')"
+    test = "def test_it(pytestconfig): assert pytestconfig.option.zookeeper == 'mine'"
+    (clone / "option").mkdir()
+    (clone / "option/conftest.py").write_text(conftest, "utf-8")
+    (clone / "option/test_mine.py").write_text(test, "utf-8")
+    assert " 1 passed in " in run_pytest(clone, "pytest option --zookeeper=mine")
+
+
 @pytest.mark.slow
 def test_the_crash_test_passes_with_real_processes(clone, ensemble):
     command = "pytest test_mine.py --zookeeper-processes real"
