@@ -100,10 +100,14 @@ def copy_with_submission(name: str, file: Path, workdir: Path) -> None:
 def _working_folder(project: Path, sandbox: Sandbox = UNRESTRICTED) -> Iterator[Path]:
     """Yield a temporary current directory for a submission. The grader must never read from it.
 
-    It has copies of the folders that hold assignments, so that a path such as homework/debug.log works.
+    It has copies of the assignments and course modules, so that a path such as homework/debug.log works.
     """
     with TemporaryDirectory(prefix="homework-", ignore_cleanup_errors=True) as folder:
-        for file in (*project.glob("homework/**/*"), *project.glob("docs/examples/**/*")):
+        for file in (
+            *project.glob("*.py"),
+            *project.glob("homework/**/*"),
+            *project.glob("docs/examples/**/*"),
+        ):
             if "__pycache__" not in file.parts and file.is_file():
                 copy = folder / file.relative_to(project)
                 copy.parent.mkdir(parents=True, exist_ok=True)
@@ -151,14 +155,16 @@ def _run(
         "PYTHONUNBUFFERED": "1",
         "PYTHONDONTWRITEBYTECODE": "",  # a later step uses the bytecode that an earlier step has compiled
     }
+    python = [sys.executable]
     if temporary_cwd:  # import nothing from there
-        environment |= {"PYTHONSAFEPATH": "1", IGNORE_CWD: "1"}
+        python.append("-P")
+        environment[IGNORE_CWD] = "1"
     cwd = _working_folder(workdir, sandbox) if temporary_cwd else nullcontext(workdir)
     user, group = sandbox.account or (None, None)
     within_s = max(0.0, min(within_s, sandbox.deadline - time.monotonic()))
     with TemporaryFile() as output, cwd as folder:
         with subprocess.Popen(
-            [sys.executable, "-m", *words], cwd=folder, env=environment,
+            [*python, "-m", *words], cwd=folder, env=environment,
             user=user, group=group, extra_groups=[] if sandbox.account else None,
             stdin=subprocess.DEVNULL, stdout=output, stderr=stderr, start_new_session=True,
         ) as process:  # fmt: skip

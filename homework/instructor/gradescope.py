@@ -108,20 +108,20 @@ def reports(
             (copy / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(submission / file, copy / file)
         if sandbox.account:
-            _allow_data_files(copy)
+            _allow_data_files(copy, sandbox.account)
         workdir = Path(temporary, "project")
         steps = InChildProcesses(name, copy / found[0], workdir, secret=secret, sandbox=sandbox)
         for result in results_after_each_step(name, steps):
             yield as_report(result)
 
 
-def _allow_data_files(folder: Path) -> None:
-    """Let another user write files such as logs in ``folder``, but not change the Python files there."""
+def _allow_data_files(folder: Path, account: tuple[int, int]) -> None:
+    """Let ``account`` write files such as logs in ``folder``, but not change the Python files there."""
     for path in (folder, *folder.rglob("*")):
         if path.is_dir():
             path.chmod(0o1777)  # with the sticky bit, only a file's owner can delete or replace it
         elif path.suffix != ".py":
-            path.chmod(0o666)
+            os.chown(path, *account)
 
 
 def results(name: str, submission: Path, secret: str = "") -> dict[str, Any]:

@@ -28,6 +28,9 @@ from tests.homework import eventual_answers, handed_in
 from tests.homework.habits import REPORT, STREAMS, with_habits
 
 NOBODY = 65534
+AS_ROOT = pytest.mark.skipif(
+    not hasattr(os, "geteuid") or os.geteuid() != 0, reason="only root can give a file away"
+)
 WRONG = eventual_answers.WRONG["one try is enough"][0]
 COMMIT = """
 def decision(states):
@@ -101,7 +104,7 @@ def test_gradescopes_separate_user_may_have_all_habits(tmp_path):
     assert next(reports("eventual", tmp_path, "", Sandbox((NOBODY, NOBODY))))["score"] == 50
 
 
-@pytest.mark.skipif(not hasattr(os, "geteuid") or os.geteuid() != 0, reason="only root can give a file away")
+@AS_ROOT
 def test_gradescopes_separate_user_owns_its_working_folder_but_no_code(tmp_path, monkeypatch):
     def start(command, *, cwd, env, **_):
         (answer,) = (Path(word) for word in command if word.endswith("eventual.py"))
@@ -114,17 +117,19 @@ def test_gradescopes_separate_user_owns_its_working_folder_but_no_code(tmp_path,
     assert owners.value.args[0] == [NOBODY, 0, 0]
 
 
-@pytest.mark.linux("reading Gradescope's permissions")
+@AS_ROOT
 def test_gradescopes_separate_user_may_write_data_files_beside_its_code(tmp_path, monkeypatch):
     def start(name, file, *_, **__):
         paths = file.parent, file.with_name("debug.log"), file
-        raise InterruptedError([path.stat().st_mode & (S_ISVTX | S_IWOTH) for path in paths])
+        raise InterruptedError(
+            [(path.stat().st_uid, path.stat().st_mode & (S_ISVTX | S_IWOTH)) for path in paths]
+        )
 
     monkeypatch.setattr("homework.instructor.gradescope.InChildProcesses", start)
     handed_in(eventual_answers.RIGHT, tmp_path).with_name("debug.log").touch()
     with pytest.raises(InterruptedError) as modes:
         next(reports("eventual", tmp_path, "", Sandbox((NOBODY, NOBODY))))
-    assert modes.value.args[0] == [S_ISVTX | S_IWOTH, S_IWOTH, 0]
+    assert modes.value.args[0] == [(0, S_ISVTX | S_IWOTH), (NOBODY, 0), (0, 0)]
 
 
 def test_a_later_run_does_not_see_a_written_file(tmp_path):
@@ -136,6 +141,35 @@ def test_a_later_run_does_not_see_a_written_file(tmp_path):
 def test_a_written_file_is_not_imported(tmp_path):
     (tmp_path / "writer.py").write_text("open('csv.py', 'w').close()\nfrom csv import reader", "utf-8")
     assert run_isolated("writer", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
+
+
+def test_a_course_modules_file_can_be_read_by_a_relative_path(tmp_path):
+    (tmp_path / "reader.py").write_text("open('reader.py').close()", encoding="utf-8")
+    assert run_isolated("reader", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
+
+
+def test_a_script_that_an_answer_starts_imports_from_its_own_folder(tmp_path):
+    (tmp_path / "helper.py").touch()
+    script = tmp_path / "script.py"
+    script.write_text("import helper", encoding="utf-8")
+    starts = f"import subprocess, sys\nsubprocess.run([sys.executable, {str(script)!r}], check=True)\n"
+    answer = handed_in(starts + eventual_answers.RIGHT, tmp_path)
+    assert [row.passed for row in run_cases("eventual", answer)] == [True, True]
+
+
+@pytest.mark.parametrize("logger", ["", "answer"])
+def test_log_handlers_do_not_pile_up_over_the_loads(logger, tmp_path):
+    logs = f"import logging\nlog = logging.getLogger({logger!r})\n"
+    logs += "log.addHandler(logging.FileHandler('debug.log'))\nassert len(log.handlers) == 1\n"
+    answer = handed_in(logs + eventual_answers.RIGHT, tmp_path)
+    assert [row.passed for row in run_cases("eventual", answer)] == [True, True]
+
+
+@pytest.mark.linux("writing to /dev/full")
+def test_a_log_on_a_full_disk_fails_no_test_case(tmp_path):
+    logs = "import logging\nlogging.basicConfig(filename='/dev/full')\nlogging.error('loaded')\n"
+    answer = handed_in(logs + eventual_answers.RIGHT, tmp_path)
+    assert [row.passed for row in run_cases("eventual", answer)] == [True, True]
 
 
 def test_another_caller_of_run_isolated_starts_in_its_own_directory(tmp_path):

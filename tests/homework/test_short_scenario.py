@@ -84,3 +84,12 @@ def test_a_safe_or_unfinished_submission_starts_no_search(statuses, tmp_path, mo
     monkeypatch.setattr(feedback, "run_isolated", lambda *_, **__: pytest.fail("it has searched"))
     lines = feedback.scenario_lines(result_with("quorum", *statuses), tmp_path, tmp_path / "s.txt")
     assert list(lines) == []
+
+
+@pytest.mark.slow
+def test_a_print_at_exit_does_not_hide_the_scenario(tmp_path):
+    file = tmp_path / "register.py"
+    answer = register_answers.WRONG["a read only reads"][0]
+    file.write_text(f"{answer}\nimport atexit\natexit.register(print, 'done')", encoding="utf-8")
+    scenario = Scenario.parse(feedback.find_scenario(result_with("register", "failed"), file))
+    assert "VERDICT violated" in transcript(scenario, solution=file)

@@ -8,6 +8,7 @@ candidate counts only if it causes a violation on the real code, and is then sho
 """
 
 import json
+import os
 import random
 import re
 import sys
@@ -212,4 +213,5 @@ def _shortest_of(
 
 
 if __name__ == "__main__":
-    print(f"\n{json.dumps(shortest(sys.argv[1], Path(sys.argv[2])))}")
+    print(f"\n{json.dumps(shortest(sys.argv[1], Path(sys.argv[2])))}", flush=True)
+    os._exit(0)  # the submission must not print after the result
