@@ -13,10 +13,22 @@ import pytest
 
 @pytest.hookimpl(wrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config, parser: pytest.Parser) -> Generator[None]:
-    """Load the plugin, unless it is loaded already or the user has an option --zookeeper of their own."""
+    """Load the plugin, unless it is loaded already or would clash with the user's own set-up."""
     # This entry of the setting pythonpath has led pytest here. From now on it would hide the user's modules.
     sys.path[:] = [entry for entry in sys.path if Path(entry).parts[-2:] != ("lab", "..")]
     yield
-    if not hasattr(parser.parse_known_args([]), "zookeeper"):
+    if not (_has_option(parser) or _has_fixture(early_config.pluginmanager)):
         # With this name, a later request for the plugin does not load it a second time.
         early_config.pluginmanager.register(import_module(f"{__package__}.plugin"), "lab._testing.plugin")
+
+
+def _has_option(parser: pytest.Parser) -> bool:
+    groups = parser._anonymous, *parser._groups  # noqa: SLF001 (pytest has no public list of the options)
+    options = [option for group in groups for option in group.options]
+    return any(option.dest == "zookeeper" or "--zookeeper" in option.names() for option in options)
+
+
+def _has_fixture(manager: pytest.PytestPluginManager) -> bool:
+    """Return whether our fixture would replace another plugin's. One in a conftest.py replaces ours."""
+    plugins = manager.list_name_plugin()
+    return any(hasattr(plugin, "zookeeper") for name, plugin in plugins if not name.endswith("conftest.py"))

@@ -1,0 +1,105 @@
+"""These tests check that a user's own tests, such as the README's crash test, run anywhere in a clone."""
+
+import re
+import shlex
+import shutil
+import site
+import venv
+
+import pytest
+
+from app._project.folders import PACKAGES
+from tests.commands import ROOT, ended, surroundings
+from tests.docs.pages import blocks, commands, prose
+
+
+@pytest.fixture(scope="module")
+def clone(tmp_path_factory):
+    """A copy of the project. As after pip, its Python has the packages, and no path to the project."""
+    copy = tmp_path_factory.mktemp("clone")
+    for folder in {*PACKAGES, "docs", "tests"}:
+        shutil.copytree(ROOT / folder, copy / folder)
+    for file in (*ROOT.glob("*.py"), ROOT / "pyproject.toml"):
+        shutil.copy(file, copy)
+    venv.create(copy / ".venv", symlinks=True)
+    (packages,) = copy.glob(".venv/lib/python*/site-packages")
+    (packages / "packages.pth").write_text("\n".join(site.getsitepackages()), encoding="utf-8")
+    return copy
+
+
+def run_crash_test(clone, file, command, **variables):
+    _, test = (block.text for block in blocks("README.md") if block.kind == "python")
+    (clone / file).parent.mkdir(exist_ok=True)
+    (clone / file).write_text(test, encoding="utf-8")
+    return run_pytest(clone, command, **variables)
+
+
+def run_pytest(clone, command, **variables):
+    # Like the program pytest, -P keeps the working directory off the import path.
+    words = clone / ".venv/bin/python", "-P", "-m", *shlex.split(command)
+    hidden = "PYTHONPATH", "PYTEST_ADDOPTS", "TEST_TIMES"
+    process = ended(*words, cwd=clone, env=surroundings(*hidden) | variables)
+    return process.stdout + process.stderr
+
+
+def test_the_crash_test_passes_as_the_readme_describes_it(clone):
+    file = re.search(r"Save this test as\s+`(.+?)`", prose("README.md"))[1]
+    (command,) = [line for line in commands("README.md") if file in line]
+    assert " 1 passed in " in run_crash_test(clone, file, command)
+
+
+@pytest.mark.parametrize("folder", [".", "docs/examples", "mine"])
+def test_the_crash_test_passes_in_any_folder_of_the_clone(clone, folder):
+    file = f"{folder}/test_mine.py"
+    command = f"pytest --zookeeper simulated --zookeeper-seed 1 {file}"
+    assert " 1 passed in " in run_crash_test(clone, file, command)
+
+
+@pytest.mark.parametrize("fixture", ["", "zookeeper"])
+@pytest.mark.parametrize("modules", [".", "src"], ids=["beside the test", "on PYTHONPATH"])
+def test_a_program_in_the_clone_may_have_modules_named_like_ours(clone, modules, fixture, tmp_path):
+    folder = clone / tmp_path.name
+    (folder / "src").mkdir(parents=True)
+    for name in ("app", "lab"):
+        (folder / modules / f"{name}.py").write_text("MINE = True", encoding="utf-8")
+    test = f"import app, lab\ndef test_it({fixture}): assert app.MINE and lab.MINE"
+    (folder / "test_mine.py").write_text(test, encoding="utf-8")
+    command = f"pytest {folder.name} --zookeeper simulated --zookeeper-seed 1"
+    assert " 1 passed in " in run_pytest(clone, command, PYTHONPATH=str(folder / "src"))
+
+
+@pytest.mark.parametrize("plugin", ["lab._testing.plugin", "k8s_zk_template._testing.entry_point"])
+def test_a_user_may_load_the_plugin_too(clone, plugin):
+    command = f"pytest -p {plugin} --zookeeper simulated --zookeeper-seed 1 test_mine.py"
+    assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command)
+
+
+OWN_FIXTURE = "import pytest\n@pytest.fixture\ndef zookeeper(): return 7"
+USES_FIXTURE = "def test_it(zookeeper): assert zookeeper == 7"
+OWN_OPTION = "def pytest_addoption(parser): parser.addoption({}, dest='mine')"
+USES_OPTION = "def test_it(pytestconfig): assert pytestconfig.option.mine == '7'"
+# Each set-up has a test, other files, and pytest's options.
+OWN_SET_UPS = {
+    "fixture": (USES_FIXTURE, {"conftest.py": OWN_FIXTURE}, ""),
+    "plugin": (USES_FIXTURE, {"conftest.py": "pytest_plugins = ['own']", "own.py": OWN_FIXTURE}, ""),
+    "option": (USES_OPTION, {"conftest.py": OWN_OPTION.format("'--zookeeper'")}, "--zookeeper=7"),
+    "required option": (USES_OPTION, {"conftest.py": OWN_OPTION.format("'--zk', required=True")}, "--zk=7"),
+    "namespace package": ("from app.store import N\ndef test_it(): assert N", {"app/store.py": "N = 7"}, ""),
+    "pythonpath": ("import app\ndef test_it(): assert app.DEMO_PACKAGES", {}, "-o pythonpath=."),
+}
+
+
+@pytest.mark.parametrize("set_up", OWN_SET_UPS)
+def test_the_plugin_leaves_a_users_own_set_up_alone(clone, set_up, tmp_path):
+    test, files, options = OWN_SET_UPS[set_up]
+    for name, text in {"test_mine.py": test, **files}.items():
+        file = clone / tmp_path.name / name
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(text, encoding="utf-8")
+    assert " 1 passed in " in run_pytest(clone, f"pytest {tmp_path.name} {options}")
+
+
+@pytest.mark.slow
+def test_the_crash_test_passes_with_real_processes(clone, ensemble):
+    command = "pytest test_mine.py --zookeeper-processes real"
+    assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command, ZK_HOSTS=ensemble.hosts)
