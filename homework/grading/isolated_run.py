@@ -103,6 +103,8 @@ def _working_folder(project: Path, sandbox: Sandbox = UNRESTRICTED) -> Iterator[
     It has copies of the assignments and course modules, so that a path such as homework/debug.log works.
     """
     with TemporaryDirectory(prefix="homework-", ignore_cleanup_errors=True) as folder:
+        for part in PARTS:
+            Path(folder, part).mkdir(parents=True)
         for file in (
             *project.glob("*.py"),
             *project.glob("homework/**/*"),

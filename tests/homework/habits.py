@@ -15,6 +15,7 @@ STREAMS = {
 FILES = {
     "log": ("logging.basicConfig(filename='debug.log', level='DEBUG')", "logging.debug('called')"),
     "log in homework": ("Path('homework/debug.log').write_text('loaded')", "pass"),
+    "log in app": ("Path('app/debug.log').write_text('loaded')", "pass"),
     "log beside the file": ("Path(__file__).with_name('debug.log').write_text('loaded')", "pass"),
     "module names": (
         "for n in 'runpy.py', 'demo_commit.py', 'homework/__init__.py': Path(n).write_text('1 / 0')",

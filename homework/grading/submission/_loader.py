@@ -6,18 +6,17 @@ submission is therefore compiled with postponed annotations, so that it behaves 
 
 import __future__
 
-import logging
 import os
 import sys
 import traceback
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import lru_cache
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from types import CodeType, ModuleType
 
 from app._project.folders import PACKAGES
+from homework.grading.submission._log_handlers import replacing_log_handlers
 from homework.grading.submission._streams import own_streams
 
 
@@ -46,12 +45,10 @@ class _OwnModules:
 
     Attributes:
         files: The paths of the submission, and of the student's modules that have been imported.
-        log_handlers: The handlers that the submission has added while it was loaded, each with its logger.
     """
 
     def __init__(self, file: Path, folder: Path) -> None:
         self.files = {str(file)}
-        self.log_handlers: set[tuple[logging.Logger, logging.Handler]] = set()
         self._folder = folder
         self._path = sys.path.copy()
         self._subfolders: list[str] = []
@@ -95,22 +92,11 @@ class _OwnModules:
         sys.path[:] = self._path
 
     def remove(self) -> None:
-        """Remove this hook and the log handlers, and forget the modules that it has supplied."""
+        """Remove this hook, and forget the modules that it has supplied."""
         sys.meta_path.remove(self)
         for name, spec in self._found.items():
             if getattr(sys.modules.get(name), "__spec__", None) is spec:
                 _forget(name)
-        # Otherwise each load would add its handlers again, until logging exceeds the limit on CPU time.
-        for logger, handler in self.log_handlers:
-            logger.removeHandler(handler)
-            if isinstance(handler, logging.FileHandler):
-                with suppress(OSError, ValueError):  # a full log must not fail the next load
-                    handler.close()
-
-
-def _log_handlers() -> set[tuple[logging.Logger, logging.Handler]]:
-    named = [each for each in logging.root.manager.loggerDict.values() if isinstance(each, logging.Logger)]
-    return {(logger, handler) for logger in (logging.root, *named) for handler in logger.handlers}
 
 
 def _forget(name: str) -> None:
@@ -170,11 +156,9 @@ def load_submission(file: Path, *, module_name: str = "answer", folder: Path | N
     # The hook remains until the next load, for imports inside the student's functions.
     hook = _OwnModules(file, own_folder)
     sys.meta_path.insert(sys.meta_path.index(PathFinder), hook)
-    our_handlers = _log_handlers()
     try:
-        with own_streams():
+        with replacing_log_handlers(), own_streams():
             StudentLoader(module_name, str(file)).exec_module(module)
     finally:
         hook.restore_path()
-        hook.log_handlers = _log_handlers() - our_handlers
     return module
