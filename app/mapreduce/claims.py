@@ -131,11 +131,11 @@ class Claims:
         attempt, version, orphan = Attempt(), 0, None
         deadline = zk.Deadline(zk.STEP_S)
         if not is_first:
-            data, stat = zk.wait(self._client.get_async(task), deadline)
+            task_request = self._client.get_async(task)
             # Read the lock before the result. A result replaces it atomically, so we cannot miss both.
-            lock_request = self._client.exists_async(lock)
+            orphan = zk.wait(self._client.exists_async(lock), deadline)
+            data, stat = zk.wait(task_request, deadline)
             done_request = self._client.exists_async(paths.done(self._job_id, phase, index))
-            orphan = zk.wait(lock_request, deadline)
             if zk.wait(done_request, deadline) or (
                 orphan and orphan.ephemeralOwner != zk.session_id(self._client)
             ):  # fmt: skip
