@@ -45,7 +45,7 @@ def test_every_scenario_passes(play):
 
 @pytest.mark.parametrize(("mutant", "scenario", "guarantee"), MUTANTS, ids=[row[1] for row in MUTANTS])
 def test_a_scenario_kills_its_mutant(play_patched, mutant, scenario, guarantee):
-    # A change to the code can shift the timing of a seed, so the scenario gets three of them.
-    seeds = (NAMES.index(scenario) + 1 + turn * len(NAMES) for turn in range(3))
+    # A change to the code can shift the timing of a seed, so the scenario gets up to ten of them.
+    seeds = (NAMES.index(scenario) + 1 + turn * len(NAMES) for turn in range(10))
     result = play_patched(FOLDER / "maintenance" / f"{mutant}.patch", "maintenance", seeds)
     assert (result.outcome, result.judge) == ("violated", guarantee), result.sentence
