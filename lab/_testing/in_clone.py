@@ -18,8 +18,10 @@ def pytest_load_initial_conftests(early_config: pytest.Config, parser: pytest.Pa
     sys.path[:] = [entry for entry in sys.path if Path(entry).parts[-2:] != ("lab", "..")]
     yield
     if not (_has_option(parser) or _has_fixture(early_config.pluginmanager)):
-        # With this name, a later request for the plugin does not load it a second time.
-        early_config.pluginmanager.register(import_module(f"{__package__}.plugin"), "lab._testing.plugin")
+        # A later request for the plugin, by either of its names, must not load it a second time.
+        plugin = import_module(f"{__package__}.plugin")
+        early_config.pluginmanager.set_blocked(plugin.__name__)
+        early_config.pluginmanager.register(plugin, "lab._testing.plugin")
 
 
 def _has_option(parser: pytest.Parser) -> bool:

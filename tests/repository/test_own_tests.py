@@ -74,6 +74,15 @@ def test_a_user_may_load_the_plugin_too(clone, plugin):
     assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command)
 
 
+@pytest.mark.parametrize("plugin", ["lab._testing.plugin", "k8s_zk_template._testing.entry_point"])
+def test_a_test_file_may_name_the_plugin(clone, plugin):
+    test = f"pytest_plugins = [{plugin!r}]\ndef test_it(zookeeper): assert zookeeper.client().exists('/')"
+    (clone / "test_mine.py").write_text(test, encoding="utf-8")
+    assert " 1 passed in " in run_pytest(
+        clone, "pytest test_mine.py --zookeeper simulated --zookeeper-seed 1"
+    )
+
+
 OWN_FIXTURE = "import pytest\n@pytest.fixture\ndef zookeeper(): return 7"
 USES_FIXTURE = "def test_it(zookeeper): assert zookeeper == 7"
 OWN_OPTION = "def pytest_addoption(parser): parser.addoption({}, dest='mine')"
