@@ -84,6 +84,7 @@ def test_a_test_file_may_name_the_plugin(clone, plugin):
 
 
 OWN_FIXTURE = "import pytest\n@pytest.fixture\ndef zookeeper(): return 7"
+NAMED_FIXTURE = "import pytest\n@pytest.fixture(name='zookeeper')\ndef mine(): return 7"
 USES_FIXTURE = "def test_it(zookeeper): assert zookeeper == 7"
 OWN_OPTION = "def pytest_addoption(parser): parser.addoption({}, dest='mine')"
 USES_OPTION = "def test_it(pytestconfig): assert pytestconfig.option.mine == '7'"
@@ -91,6 +92,7 @@ USES_OPTION = "def test_it(pytestconfig): assert pytestconfig.option.mine == '7'
 OWN_SET_UPS = {
     "fixture": (USES_FIXTURE, {"conftest.py": OWN_FIXTURE}, ""),
     "plugin": (USES_FIXTURE, {"conftest.py": "pytest_plugins = ['own']", "own.py": OWN_FIXTURE}, ""),
+    "named fixture": (USES_FIXTURE, {"conftest.py": "pytest_plugins = ['own']", "own.py": NAMED_FIXTURE}, ""),
     "option": (USES_OPTION, {"conftest.py": OWN_OPTION.format("'--zookeeper'")}, "--zookeeper=7"),
     "required option": (USES_OPTION, {"conftest.py": OWN_OPTION.format("'--zk', required=True")}, "--zk=7"),
     "namespace package": ("from app.store import N\ndef test_it(): assert N", {"app/store.py": "N = 7"}, ""),
