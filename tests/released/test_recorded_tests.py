@@ -20,6 +20,7 @@ MEANT_TO_FAIL = {
     ("15.0", "tests/test_term_project.py"): {"test_counter"},
     ("16.0", "tests/test_term_project.py"): {"test_counter"},
     ("17.0", "tests/test_term_project.py"): {"test_counter"},
+    ("17.1", "tests/test_term_project.py"): {"test_counter"},
 }
 
 
