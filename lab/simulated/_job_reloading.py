@@ -1,0 +1,37 @@
+"""This module makes the single-process lab, which has no job process to replace, follow a job's edits."""
+
+import importlib
+import sys
+from typing import IO, Any
+
+from app.jobs._edits import Edits
+from app.jobs.calls import Call, Check, Cut
+from app.mapreduce.job_process import InProcess
+
+
+class ReloadingJobs(InProcess):
+    """Runs the calls of all workers. After an edit, the next upload imports the jobs' modules again."""
+
+    def __init__(self) -> None:
+        self._edits = Edits()
+        self._imported: set[str] = set()  # by calls; the lab's own modules must stay
+
+    def _perform(self, call: Call[Any], file: IO[bytes] | None) -> bytes:
+        if isinstance(call, Check | Cut) and self._edits.exist():
+            self._forget_modules()
+        known = set(sys.modules)
+        try:
+            return super()._perform(call, file)
+        finally:
+            self._imported |= sys.modules.keys() - known
+
+    def _forget_modules(self) -> None:
+        for name in self._imported:
+            module = sys.modules.get(name)
+            if self._edits.is_own(getattr(module, "__dict__", {}).get("__file__") or ""):
+                del sys.modules[name]
+                package, _, attribute = name.rpartition(".")
+                # `from package import attribute` would still find the old module.
+                getattr(sys.modules.get(package), "__dict__", {}).pop(attribute, None)
+        importlib.invalidate_caches()
+        self._edits.reset()
