@@ -26,6 +26,12 @@ def pytest_load_initial_conftests(early_config: pytest.Config, parser: pytest.Pa
         early_config.pluginmanager.register(plugin, "lab._testing.plugin")
 
 
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Keep a user's unclosed kazoo client from failing another test."""
+    # This imports kazoo, which must come after a test file's monkey patches.
+    import_module(f"{__package__}._unclosed_clients").close_when_collected(session.config)
+
+
 def _has_option(parser: pytest.Parser) -> bool:
     groups = parser._anonymous, *parser._groups  # noqa: SLF001 (pytest has no public list of the options)
     options = [option for group in groups for option in group.options]

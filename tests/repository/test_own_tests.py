@@ -10,6 +10,7 @@ import pytest
 
 from app._project.folders import PACKAGES
 from tests.commands import ROOT, ended, surroundings
+from tests.conftest import nobody_listens
 from tests.docs.pages import blocks, commands, prose
 
 
@@ -108,6 +109,33 @@ def test_the_plugin_leaves_a_users_own_set_up_alone(clone, set_up, tmp_path):
         file.parent.mkdir(exist_ok=True)
         file.write_text(text, encoding="utf-8")
     assert " 1 passed in " in run_pytest(clone, f"pytest {tmp_path.name} {options}")
+
+
+UNCLOSED = """
+from kazoo.client import KazooClient
+from kazoo.handlers.eventlet import SequentialEventletHandler
+def start_and_stop():
+    for handler in (None, SequentialEventletHandler()):
+        zk = KazooClient("127.0.0.1:{port}", handler=handler)
+        zk.start_async()
+        zk.stop()
+"""
+TWO_TESTS = "import gc\ndef test_first(): start_and_stop()\ndef test_other(): gc.collect()"
+
+
+def test_a_users_unclosed_client_fails_no_test(clone):
+    with nobody_listens() as port:
+        (clone / "test_mine.py").write_text(UNCLOSED.format(port=port) + TWO_TESTS, encoding="utf-8")
+        output = run_pytest(clone, "pytest test_mine.py")
+    assert " 2 passed in " in output.splitlines()[-1]
+
+
+def test_an_unclosed_client_of_the_projects_source_is_an_error(clone):
+    test = f"from app.leaking import start_and_stop\n{TWO_TESTS}"
+    (clone / "test_mine.py").write_text(test, encoding="utf-8")
+    with nobody_listens() as port:
+        (clone / "app/leaking.py").write_text(UNCLOSED.format(port=port), encoding="utf-8")
+        assert "ResourceWarning" in run_pytest(clone, "pytest test_mine.py -o pythonpath=.")
 
 
 @pytest.mark.slow
