@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.app.jobs.job_table import Row, local_output
+from tests.app.jobs.job_table import ANSWER, Row, local_output
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "fork"), reason="without fork, the repetitions are visible")
 
@@ -67,3 +67,26 @@ def test_one_run_is_one_step_of_an_iteration(way, tmp_path):
 def test_a_write_that_changes_no_file_does_not_end_the_check(write, tmp_path):
     with pytest.raises(ValueError, match="keeps state"):
         run_with(f"import os, subprocess; {write}; seen.append(1); return bytes(seen)", tmp_path)
+
+
+def test_a_check_that_gives_up_says_so(tmp_path, capsys):
+    run_with(f"open({str(tmp_path / 'log')!r}, 'a').close()", tmp_path)
+    assert "could not check whether the result depends on" in capsys.readouterr().err
+
+
+WITH_A_POOL = """
+    pool = None
+    def map(self, *given):
+        from concurrent.futures import ThreadPoolExecutor
+        self.pool = self.pool or ThreadPoolExecutor(1)
+        return self.pool.submit(super().map, *given).result()
+"""
+
+
+def test_a_job_with_a_thread_pool_is_not_repeated_in_a_copy_that_lacks_its_threads(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "fork", lambda: pytest.fail("the copy would wait for the pool"))
+    job = Row("pooled", WITH_A_POOL, "").load(tmp_path)
+    try:
+        assert local_output(job, tmp_path) == ANSWER
+    finally:
+        job.pool.shutdown()
