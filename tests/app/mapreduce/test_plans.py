@@ -1,5 +1,8 @@
 """These tests check that a job's result comes from one plan and from one version of the job's code."""
 
+from pathlib import PureWindowsPath
+from types import SimpleNamespace
+
 import eventlet
 import pytest
 
@@ -9,7 +12,7 @@ from app.mapreduce.master.job_errors import JobFailed
 from app.mapreduce.master.job_list import JobProgress
 from app.mapreduce.master.planning import Planner
 from app.mapreduce.master.task_queue import TaskBoard
-from app.mapreduce.records import Attempt, Done, Offer, Plan
+from app.mapreduce.records import Attempt, Done, Offer, Plan, is_input
 from app.zookeeper import paths
 from tests.app.mapreduce.job_cast import EDITED_OUTPUT, JOB_ID, MANIFEST, OUTPUT, TEXT
 from tests.conftest import eventually
@@ -126,6 +129,15 @@ def repair_damaged_input(job, planner, plan):
     named = planner.input_path(plan.input)
     (job.shared.folder / named).write_bytes(TEXT[::-1])
     return job.shared.folder / planner.repair_input(plan, named)
+
+
+def test_a_master_on_windows_names_an_input_that_the_workers_accept(planner, monkeypatch):
+    plan = planner.plan().model_copy(update={"input": None})
+    upload = planner.input_path(None)
+    folder = PureWindowsPath("C:/shared")
+    monkeypatch.setattr(planner, "_shared", SimpleNamespace(folder=folder, upload=lambda *_: folder / upload))
+
+    assert is_input(JOB_ID, plan, planner.input_path(None))
 
 
 def test_a_plan_that_another_client_deleted_is_restored_unchanged(job, planner):
