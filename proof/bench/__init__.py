@@ -35,7 +35,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import app  # noqa: F401 (imported before eventlet, which would otherwise print a warning)
-from app._project.shell import quoted
+from app._project.shell import quoted_program
 from app.command_hints import python_command
 from proof.bench.defaults import SAMPLES
 from proof.common import name_list_type, number_in_range, output_folder
@@ -109,6 +109,6 @@ def _file(text: str) -> Path:
 def _drawable(path: Path) -> Path:
     if find_spec("matplotlib") is None:
         raise argparse.ArgumentTypeError(
-            f"the chart needs matplotlib: {quoted(python_command())} -m pip install matplotlib"
+            f"the chart needs matplotlib: {quoted_program(python_command())} -m pip install matplotlib"
         )
     return path
