@@ -118,3 +118,14 @@ def test_a_protocol_test_creates_and_removes_its_root_on_the_servers_of_zk_hosts
     assert f"1 test ran on real servers at ZK_HOSTS={hosts}" in process.stdout
     assert changes_of_roots() > changes
     assert znodes_below(hosts, "") <= znodes
+
+
+def test_seeds_are_accepted_if_the_simulation_is_the_default(run, no_docker):
+    process = run("--zookeeper-seeds", "1", **no_docker, PATH="/none", JAVA_HOME="")
+    assert "2 tests ran on simulated servers" in process.stdout, process.stderr
+
+
+def test_seeds_are_refused_for_the_servers_in_zk_hosts(run):
+    process = run("--zookeeper-seeds", "1", ZK_HOSTS="127.0.0.1:1")
+    assert process.returncode == pytest.ExitCode.USAGE_ERROR
+    assert "add --zookeeper simulated" in process.stderr
