@@ -88,6 +88,13 @@ def test_interrupt_during_startup_leaves_nothing_behind(lab, backend):
 
 
 @pytest.mark.slow
+def test_servers_prints_a_line_without_a_comment_which_zsh_would_reject(lab):
+    need("java")
+    process = lab.start("servers", *ONE, "--backend", "java")
+    assert re.fullmatch(r"export ZK_HOSTS=\S+ LAB_CONTROL=\S+\n", process.stdout.readline())
+
+
+@pytest.mark.slow
 def test_servers_stop_when_standard_input_closes(lab, backend):
     process = lab.start("servers", "--json", "--until-stdin-closes", *ONE, "--backend", backend)
     found = announced(process)
