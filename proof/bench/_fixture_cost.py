@@ -25,6 +25,7 @@ from lab.console import print_to_stderr
 from lab.course_modules import TOP
 from lab.zookeeper import java_install
 from proof.bench._commands import run_command
+from proof.bench.cluster import _has_proc
 from proof.bench.sampling import Effort, FixtureCost, Measured
 
 _WORKLOADS = Path(__file__).with_name("_fixture_workloads.py")
@@ -56,7 +57,7 @@ def fixture(hosts: str, effort: Effort) -> Measured:
         else:
             print_to_stderr("bench: fixture: the election is not timed without ZooKeeper for Java")
         results.append(_real_processes_time(folder, hosts, effort))
-        if sys.platform == "linux":
+        if _has_proc():
             results.append(_memory_growth(folder, effort))
         return results
 

@@ -17,7 +17,7 @@ from lab.workers import WorkersError
 from proof.bench import causal, protocols, replay_section, scaling, scenario_cost, trace_cost, worker_speed
 from proof.bench._fixture_cost import fixture
 from proof.bench._script_cost import scripts
-from proof.bench.cluster import BenchmarkCluster
+from proof.bench.cluster import BenchmarkCluster, _has_proc
 from proof.bench.results import BenchmarkResults
 from proof.bench.sampling import Effort, Measured
 
@@ -60,6 +60,9 @@ def measure(hosts: str, options: Namespace) -> str:
         BadSettingError: An output file cannot be written.
     """
     report, effort = BenchmarkResults(options.samples, _machine()), Effort(options.samples)
+    if not _has_proc():
+        omitted = "the workers' memory, their idle CPU use, and the fixture's memory"
+        print_to_stderr(f"bench: this system has no /proc, so these measurements are omitted: {omitted}")
     try:
         zk.disconnect(zk.connect(hosts, session_timeout_s=10))  # fail once, not in every section
         try:
