@@ -166,6 +166,16 @@ def test_missing_master_label_is_reported_with_a_remedy(cluster, monkeypatch):
         port_forward.page(argparse.Namespace(context="minikube", port=0, share=False), Interrupts())
 
 
+@pytest.mark.parametrize("limit", ["FIRST_MASTER_S", "SILENCE_S"])
+def test_a_slow_cluster_gets_the_advice_to_wait(limit, cluster, monkeypatch):
+    cluster.answer(listed() if limit == "FIRST_MASTER_S" else {"get pods": {"status": 1}})
+    monkeypatch.setenv("PATH", str(cluster.bin))
+    monkeypatch.setattr(port_forward, limit, 0.1)
+
+    with pytest.raises(ClusterError, match="wait and run this command again"):
+        port_forward.page(argparse.Namespace(context="minikube", port=0, share=False), Interrupts())
+
+
 def test_ctrl_c_also_stops_the_port_forward(cluster):
     process, _ = started(cluster)
     process.send_signal(signal.SIGINT)
