@@ -1,8 +1,11 @@
 """These tests check that REQUIRE_TOOLS=1 fails a run that has skipped tests for lack of a tool."""
 
+import re
+
 import pytest
 
 from tests.commands import ROOT, python, surroundings
+from tests.prerequisites import is_about_the_machine
 
 SKIPS = {
     "test": ("test_skipped.py", "import pytest\ndef test_skipped(): pytest.skip({reason!r})"),
@@ -37,3 +40,12 @@ def test_a_file_may_be_skipped_for_a_property_of_the_machine(tmp_path):
 def test_without_the_variable_a_file_may_be_skipped_for_lack_of_a_tool(tmp_path):
     process = run_with_a_skip(tmp_path, "file", "a tool is needed")
     assert (process.returncode, "1 passed, 1 skipped" in process.stdout) == (0, True)
+
+
+def test_a_test_that_needs_root_has_a_reason_that_require_tools_accepts():
+    """CI may run as root, and then never sees these skips."""
+    texts = [file.read_text(encoding="utf-8") for file in ROOT.glob("tests/**/*.py")]
+    reasons = [reason for text in texts for reason in re.findall(r'geteuid\(\) != 0,\s+reason="(.+?)"', text)]
+
+    assert reasons
+    assert [reason for reason in reasons if not is_about_the_machine(reason)] == []

@@ -21,13 +21,17 @@ def make(folder, address, kind="complete"):
     require_program("openssl")
     folder.mkdir(parents=True, exist_ok=True)
     usage, identifier = KINDS[kind]
+    key_identifier = f"subjectKeyIdentifier={identifier}"
+    if identifier == "none" and _run("openssl", "version").startswith(b"LibreSSL"):
+        key_identifier = ""  # Apple's LibreSSL does not know "none", and adds no identifier by default
     ca, leaf = folder / "ca", folder / "leaf"
     ca.with_suffix(".cnf").write_text(
         f"[req]\ndistinguished_name=name\nprompt=no\n[name]\nCN=kubernetes-ca\n"
-        f"[ext]\nbasicConstraints=critical,CA:TRUE\n{usage}\nsubjectKeyIdentifier={identifier}\n"
+        f"[ext]\nbasicConstraints=critical,CA:TRUE\n{usage}\n{key_identifier}\n"
     )
     leaf.with_suffix(".cnf").write_text(f"subjectAltName=IP:{address}\n")
     new = ["openssl", "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
+    new += ["-pkeyopt", "ec_param_enc:named_curve"]  # Python rejects LibreSSL's default, explicit parameters
     _run(*new, "-x509", "-days", "2", "-config", f"{ca}.cnf", "-extensions", "ext",
          "-keyout", f"{ca}.key", "-out", f"{ca}.crt")  # fmt: skip
     _run(*new, "-subj", "/CN=kubernetes", "-keyout", f"{leaf}.key", "-out", f"{leaf}.csr")
@@ -37,4 +41,4 @@ def make(folder, address, kind="complete"):
 
 
 def _run(*command):
-    subprocess.run(command, check=True, capture_output=True, timeout=60)
+    return subprocess.run(command, check=True, capture_output=True, timeout=60).stdout
