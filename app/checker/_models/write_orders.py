@@ -8,11 +8,13 @@ sources.
 A set of events is an int with one bit for each event, as in app.checker.order_search.
 """
 
+from bisect import bisect_left
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import combinations, groupby
+from itertools import accumulate, combinations, groupby
+from types import MappingProxyType
 from typing import TypeAlias
 
-from app.checker.history import Action, Value, Version
+from app.checker.history import Action, Operation, Value, Version
 from app.checker.order_search import NumberedEvents
 
 Versions: TypeAlias = Mapping[tuple[str, Value], Version]
@@ -30,6 +32,9 @@ SESSION_PAIRS: Mapping[str, tuple[Action, Action]] = {
     "writes follow reads": ("read", "write"),
 }
 CAUSES = "causes"  # the name of the assumption that a write is newer than the writes that may have caused it
+# Pass this object as the versions if a write is newer than the writes that had ended before it began. No
+# numbers can express that order, because a slow write may overlap two writes that do not overlap each other.
+BY_TIME: Versions = MappingProxyType({})
 
 
 def program_order(events: NumberedEvents, pairs: Pairs) -> Iterator[tuple[int, int]]:
@@ -61,6 +66,8 @@ def recorded_demands(events: NumberedEvents, versions: Versions) -> Demands:
         for (key, value), write in events.places.items()
         if value is not None
     }
+    if versions is BY_TIME:
+        return {None: older | {write: older[write] | ended for write, ended in _ended_before(events)}}
     ranked = sorted(
         (place[0], versions[place], write) for place, write in events.places.items() if place in versions
     )
@@ -71,6 +78,25 @@ def recorded_demands(events: NumberedEvents, versions: Versions) -> Demands:
             older[write] |= lower & events.other_writes[write]
         lower |= sum(1 << write for write in writes)
     return {None: older}
+
+
+def _ended_before(events: NumberedEvents) -> Iterator[tuple[int, int]]:
+    """Yield each write with the writes of its key that had ended before it began. One in doubt never ends."""
+    writes = [number for session in events.sessions for number in session if events[number].op == "write"]
+    writes.sort(key=lambda write: events[write].ended_ns)
+    ends = [events[write].ended_ns for write in writes]
+    first = list(accumulate((1 << write for write in writes), initial=0))
+    for write in writes:
+        yield write, first[bisect_left(ends, events[write].invoked_ns)] & events.other_writes[write]
+
+
+def holds_by_time(operations: Sequence[Operation], guarantee: str) -> bool:
+    """Return whether one order of the writes respects real time, and meets a guarantee for all processes."""
+    events = NumberedEvents.of(operations)
+    demands = session_demands(events, guarantee)
+    if demands is None:
+        return False
+    return oldest_first([recorded_demands(events, BY_TIME)[None], *demands.values()]) is not None
 
 
 def causal_demands(events: NumberedEvents, past: Sequence[int]) -> Demands:
