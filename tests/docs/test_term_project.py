@@ -19,7 +19,7 @@ def python_blocks(page):
     return [block.text for block in blocks(page) if block.kind == "python"]
 
 
-CRASH, COUNTER, REGISTER, PAUSE, FENCING = python_blocks("docs/guides/term-project.md")
+CRASH, COUNTER, REGISTER, CACHE, PAUSE, FENCING = python_blocks("docs/guides/term-project.md")
 PAUSE_TEST = "test_a_paused_lock_holder_loses_no_deposit"
 
 
@@ -34,7 +34,7 @@ def folder(tmp_path_factory):
 @pytest.fixture(scope="module")
 def failures(folder):
     without_sync = REGISTER.replace('client.sync("/x")', "").replace("test_register", "test_without_sync")
-    (folder / "test_page.py").write_text("\n".join([CRASH, COUNTER, REGISTER, without_sync, PAUSE]))
+    (folder / "test_page.py").write_text("\n".join([CRASH, COUNTER, REGISTER, without_sync, CACHE, PAUSE]))
     fenced = PAUSE.replace(PAUSE_TEST, "test_fenced")
     wait_for = CRASH.partition("def test_")[0]
     (folder / "test_fenced.py").write_text("\n".join([wait_for, fenced, FENCING]))
@@ -43,12 +43,17 @@ def failures(folder):
 
 def test_exactly_the_faulty_examples_fail(failures):
     failed = {name for name, failure in failures.items() if failure}
-    assert (failed, len(failures)) == ({"test_counter", "test_without_sync", PAUSE_TEST}, 6)
+    assert (failed, len(failures)) == ({"test_counter", "test_without_sync", "test_cache", PAUSE_TEST}, 7)
 
 
 @pytest.mark.parametrize(
     ("test", "cause"),
-    [("test_counter", "AssertionError"), ("test_without_sync", "violated"), (PAUSE_TEST, "assert 10 == ")],
+    [
+        ("test_counter", "AssertionError"),
+        ("test_without_sync", "violated"),
+        ("test_cache", "monotonic reads: violated"),
+        (PAUSE_TEST, "assert 10 == "),
+    ],
 )
 def test_a_faulty_example_fails_as_the_page_says(failures, test, cause):
     assert cause in failures[test]
