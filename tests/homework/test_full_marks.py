@@ -9,7 +9,7 @@ from homework.grading.isolated_run import (
     run_demo,
     run_simulation,
 )
-from tests.commands import python
+from tests.commands import python, surroundings
 from tests.conftest import ROOT
 from tests.homework import ANSWERS, eventual_answers, handed_in, register_answers, tasks_answers
 
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 def graded(name, answer, folder):
     """Run the homework command on a solution, and return the completed process."""
-    environ = {"PYTHONPATH": str(ROOT), "PATH": "/usr/bin:/bin"}
+    environ = surroundings() | {"PYTHONPATH": str(ROOT)}
     return python("-m", "homework", name, handed_in(answer, folder), cwd=folder, env=environ, timeout=580)
 
 

@@ -15,11 +15,15 @@ from pathlib import Path
 import httpx
 import pytest
 
+from app.os_support import IS_POSIX
 from lab.zookeeper import docker_backend
 from lab.zookeeper.ensemble import UnavailableError
 from tests.commands import surroundings
 from tests.conftest import ROOT, until
 from tests.processes import running_processes
+
+if not IS_POSIX:
+    import win32job  # of pywin32, which the Docker SDK needs on Windows
 
 RUN_S = 200  # a long timeout does not slow down a passing test
 NEW_MASTER_S = 60.0
@@ -31,6 +35,8 @@ class Supervisor:
     def __init__(self, directory):
         self.directory = directory
         self._started = []
+        # On Windows, terminate() leaves a command's children running. A job object ends them all.
+        self._job = None if IS_POSIX else win32job.CreateJobObject(None, "")
 
     def start(self, *arguments, **environment):
         process = subprocess.Popen(
@@ -43,6 +49,8 @@ class Supervisor:
             text=True,
             start_new_session=True,
         )
+        if not IS_POSIX:
+            win32job.AssignProcessToJobObject(self._job, int(process._handle))
         self._started.append(process)
         return process
 
@@ -58,6 +66,8 @@ class Supervisor:
         return left + [name for process in self._started for name in of_engine(process.pid)]
 
     def close(self):
+        if not IS_POSIX:
+            win32job.TerminateJobObject(self._job, 1)
         for process in self._started:
             process.terminate()
             process.communicate(timeout=RUN_S)

@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+from app.os_support import IS_POSIX
 from tests.app.worker.conftest import as_file, is_equalized, noise
 from tests.client import Client
 from tests.conftest import ROOT
@@ -50,7 +51,8 @@ def test_a_job_outlives_its_master_without_any_server(asked, environment, why):
 
         assert is_equalized(user.result(job_id), picture)
         assert user.roles()["master"] != former
-        os.killpg(running.process.pid, signal.SIGINT)  # as at a terminal: each process hears it
-        assert running.process.wait(RUN_S) == 0
         user.http.close()
-        assert lab.leftovers() == []
+        if IS_POSIX:  # on Windows, Ctrl-C would reach pytest too
+            os.killpg(running.process.pid, signal.SIGINT)  # as at a terminal: each process hears it
+            assert running.process.wait(RUN_S) == 0
+            assert lab.leftovers() == []
