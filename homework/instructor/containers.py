@@ -172,7 +172,10 @@ def _require_image(engine: DockerClient) -> None:
         engine.images.get(IMAGE)
     except ImageNotFound as error:
         # In such a terminal, a build would go to minikube's engine, which does not grade.
-        reset = "eval $(minikube docker-env -u); " if os.environ.get("MINIKUBE_ACTIVE_DOCKERD") else ""
+        undo = "eval $(minikube docker-env -u)"
+        if os.name == "nt":
+            undo = "minikube docker-env -u --shell powershell | Invoke-Expression"
+        reset = f"{undo}; " if os.environ.get("MINIKUBE_ACTIVE_DOCKERD") else ""
         build = f"{reset}docker build -t {IMAGE} {quoted(TOP)}"
         raise UnavailableError(
             f"the image {IMAGE} is missing: build it with `{build}`. {_ALTERNATIVE}"

@@ -8,13 +8,14 @@ import pytest
 from app import command_hints
 from app._project import shell
 from app.demo.console_output import look_command
+from homework.instructor import containers
 from lab import check
 from tests.conftest import nobody_listens
 
 
 @pytest.fixture(autouse=True)
 def windows(monkeypatch):
-    for module in (shell, command_hints):
+    for module in (shell, command_hints, containers):
         monkeypatch.setattr(module, "os", SimpleNamespace(name="nt", environ=os.environ))
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
 
@@ -54,3 +55,13 @@ def test_the_check_of_a_silent_server_removes_the_variable(monkeypatch):
 
 def test_the_command_that_shows_a_znode_sets_the_variable_first():
     assert look_command("/epoch", {"ZK_HOSTS": "a:1"}).startswith('$env:ZK_HOSTS = "a:1"; ')
+
+
+def test_the_advice_to_build_the_graders_image_leaves_minikubes_engine(monkeypatch):
+    def get(image):
+        raise containers.ImageNotFound(image)
+
+    monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
+
+    with pytest.raises(containers.UnavailableError, match=r"\| Invoke-Expression; docker build"):
+        containers._require_image(SimpleNamespace(images=SimpleNamespace(get=get)))

@@ -1,11 +1,13 @@
 """These tests check that a fault of the grading machine costs an answer no points."""
 
 import os
+from types import SimpleNamespace
 
 import pytest
 
 from homework.grading.isolated_run import copy_with_submission, replace_reference, run_simulation
 from homework.grading.result import Result
+from homework.instructor import gradescope
 from homework.instructor.batch_grading import Outcome
 from homework.instructor.submissions import Task
 from tests.commands import ROOT, python, surroundings
@@ -69,6 +71,22 @@ def test_a_class_gets_no_grade_from_such_a_machine(tmp_path):
     last_line = grade_on(BROKEN_MACHINE, tmp_path, "--json").stdout.splitlines()[-1]
 
     assert Outcome(Task("student", "eventual"), Result.model_validate_json(last_line)).needs_review
+
+
+@pytest.mark.slow
+def test_gradescope_gets_no_result_from_such_a_machine(tmp_path, monkeypatch):
+    for folder in ("source", "submission", "results"):
+        (tmp_path / folder).mkdir()
+    (tmp_path / "source" / gradescope.SECRET_FILE).touch()
+    (tmp_path / "submission" / "eventual.py").write_text(BROKEN_MACHINE + eventual_answers.RIGHT, "utf-8")
+    monkeypatch.setattr(gradescope, "HOME", tmp_path)
+    monkeypatch.setattr(gradescope, "Sandbox", lambda *_: gradescope.UNRESTRICTED)
+    monkeypatch.setattr("pwd.getpwnam", lambda name: SimpleNamespace(pw_uid=0, pw_gid=0))
+    monkeypatch.setattr("os.umask", lambda mask: None)
+
+    with pytest.raises(SystemExit, match="not a fault of the solution"):
+        gradescope.main("eventual")
+    assert list((tmp_path / "results").iterdir()) == []
 
 
 @pytest.mark.slow
