@@ -4,7 +4,8 @@ import importlib
 import sys
 from typing import IO, Any
 
-from app.jobs._edits import Edits
+from app import jobs
+from app._project.job_edits import Edits
 from app.jobs.calls import Call, Check, Cut
 from app.mapreduce.job_process import InProcess
 
@@ -13,7 +14,7 @@ class ReloadingJobs(InProcess):
     """Runs the calls of all workers. After an edit, the next upload imports the jobs' modules again."""
 
     def __init__(self) -> None:
-        self._edits = Edits()
+        self._edits = Edits(jobs.__path__)
         self._imported: set[str] = set()  # by calls; the lab's own modules must stay
 
     def _perform(self, call: Call[Any], file: IO[bytes] | None) -> bytes:

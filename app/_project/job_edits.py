@@ -7,12 +7,11 @@ because a job may write some of them itself, and because an upgrade changes the 
 import os
 import sys
 import sysconfig
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from types import CodeType
 
-from app import jobs
 from app._project.folders import TOP
 
 # The worker sends this instead of a call. The job process replies with one byte, which is 1 after an edit.
@@ -22,10 +21,15 @@ _Stamp = tuple[int, ...] | None
 
 
 class Edits:
-    """The state of the files when this process could first load them. A process needs only one instance."""
+    """The state of the files when this process could first load them. A process needs only one instance.
 
-    def __init__(self) -> None:
-        self._folders = tuple(f"{folder}{os.sep}" for folder in (TOP, *jobs.__path__))
+    Args:
+        job_folders: The folders that contain jobs.
+    """
+
+    def __init__(self, job_folders: Iterable[str]) -> None:
+        self._job_folders = tuple(job_folders)
+        self._folders = tuple(f"{folder}{os.sep}" for folder in (TOP, *self._job_folders))
         self._library = sysconfig.get_path("stdlib") + os.sep
         self.reset()
         get_usual_code = SourceFileLoader.get_code
@@ -41,8 +45,8 @@ class Edits:
         SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]
 
     def reset(self) -> None:
-        """Take the files as they are now for the loaded ones."""
-        self._beside_jobs = dict(_stamps_beside_jobs())
+        """Forget the edits so far."""
+        self._beside_jobs = dict(_stamps_below(self._job_folders))
         files = (getattr(module, "__dict__", {}).get("__file__") for module in list(sys.modules.values()))
         self._modules = {file: _stamp(file) for file in files if file and self.is_own(file)}
 
@@ -56,11 +60,11 @@ class Edits:
     def exist(self) -> bool:
         """Return whether a file has been changed, created or deleted."""
         modules = {file: _stamp(file) for file in list(self._modules)}
-        return modules != self._modules or dict(_stamps_beside_jobs()) != self._beside_jobs
+        return modules != self._modules or dict(_stamps_below(self._job_folders)) != self._beside_jobs
 
 
-def _stamps_beside_jobs() -> Iterator[tuple[str, _Stamp]]:
-    for top in jobs.__path__:
+def _stamps_below(tops: Iterable[str]) -> Iterator[tuple[str, _Stamp]]:
+    for top in tops:
         for folder, subfolders, names in os.walk(top, followlinks=True):
             subfolders[:] = [name for name in subfolders if name != "__pycache__"]
             for file in (f"{folder}{os.sep}{name}" for name in names):
