@@ -1,6 +1,7 @@
 """These tests edit a script as a student would, and check that the story shows the effect."""
 
 import itertools
+import logging
 import os
 import re
 from types import ModuleType
@@ -290,3 +291,42 @@ def test_a_backup_with_its_own_storage_can_send_an_ack(zookeeper, attributes):
     OwnStorage(zk).send_ack("1")
 
     assert zk.exists("/jobs/1/backup_ack")
+
+
+@pytest.fixture
+def kazoo_log():
+    """Yield kazoo's logger, without the level that an earlier run has set."""
+    log = logging.getLogger("kazoo.client")
+    level = log.level
+    log.setLevel(logging.NOTSET)
+    yield log
+    log.setLevel(level)
+
+
+@pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])
+def test_a_script_prints_only_the_errors_of_kazoos_log(run, file, kazoo_log, monkeypatch):
+    """The exception of a state listener is such an error."""
+    monkeypatch.setattr(kazoo_log, "propagate", False)  # as in a script, no handler is set up
+    monkeypatch.setattr(kazoo_log, "handlers", [])
+
+    run(file, "", "")
+
+    assert kazoo_log.getEffectiveLevel() == logging.ERROR
+
+
+@pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])
+def test_a_script_keeps_the_logging_that_a_student_has_set_up(run, file, kazoo_log, caplog):
+    caplog.set_level(logging.DEBUG)
+
+    run(file, "", "")
+
+    assert kazoo_log.isEnabledFor(logging.DEBUG)
+
+
+def test_a_master_that_loses_its_connection_prints_no_traceback(run, monkeypatch):
+    tracebacks = []
+    monkeypatch.setattr("traceback.print_exception", lambda *error: tracebacks.append(error))
+
+    status, _ = run(EASY, "    push(change)\n", "    raise ConnectionLoss\n")
+
+    assert (status, tracebacks) == (4, [])
