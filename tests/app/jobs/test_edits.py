@@ -148,10 +148,11 @@ from app.jobs.calls import Cut
 from lab.simulated._job_reloading import ReloadingJobs
 
 jobs, source = ReloadingJobs(), Path("source")
-for name, file, text in [("text", "app/jobs/text", "{}"), ("lazy", "lazy.py", "VALUE = '{}'")]:
+data, module = Path("app", "jobs", "text"), Path("lazy").with_suffix(".py")
+for name, file, text in [("text", data, "{}"), ("lazy", module, "VALUE = '{}'")]:
     source.write_text(name)
     for value in ("old", "new"):
-        Path(file).write_text(text.format(value))
+        file.write_text(text.format(value))
         print(jobs.call(Cut(job="mine", source=source, array=Path("array"), chunk_size=1)).extension)
 """
 
