@@ -212,7 +212,7 @@ def test_an_oversized_inner_archive_affects_only_its_own_row(plan_of, monkeypatc
 
 def test_a_solution_keeps_the_modules_that_it_can_import(plan_of):
     names = "work/quorum.py", "work/merging-1.py", "work/helpers/__init__.py", "work/notes.txt", "other.py"
-    (task,) = plan_of({f"{ONE}{name}": "" for name in names}).tasks
+    (task,) = plan_of({f"{ONE}{name}": "" for name in names} | {ONE + names[0]: WORK}).tasks
     assert sorted(task.files) == ["helpers/__init__.py", "merging.py", "quorum.py"]
 
 

@@ -2,6 +2,7 @@
 
 import csv
 import io
+import json
 import random
 
 import pytest
@@ -58,7 +59,7 @@ def generated_name(chance, assignment):
 
 @pytest.mark.parametrize("has_only", [True, False])
 @pytest.mark.parametrize("assignment", NAMES)
-def test_the_name_of_a_solution_does_not_change_what_is_graded(plan_of, assignment, has_only):
+def test_a_solution_under_any_name_is_graded_or_gets_no_grade(plan_of, assignment, has_only):
     chance = random.Random(f"{assignment} {has_only}")
     work = ANSWERS[assignment].RIGHT
     starter = {f"{assignment}.py": STARTERS[f"{assignment}.py"]}
@@ -66,13 +67,44 @@ def test_the_name_of_a_solution_does_not_change_what_is_graded(plan_of, assignme
         test = {f"test_{assignment}.py": "import unittest\nunittest.main()\n"}
         files = chance.choice([{}, starter, STARTERS, test]) | {generated_name(chance, assignment): work}
         plan = plan_of({ONE + name: text for name, text in files.items()}, assignment if has_only else None)
-        assert graded(plan) == {assignment: work}, str(list(files))
+        results = graded(plan)
+        assert results.get(assignment) == work or None in results.values(), str(list(files))
+        assert results.get(assignment) in (work, None), str(list(files))
+        assert [name for name, text in results.items() if text == work] in ([], [assignment])
 
 
-@pytest.mark.parametrize("name", ["quorum_register.py", "register.py"])
-def test_one_file_may_solve_two_assignments(plan_of, name):
-    both = f"{QUORUM}\n{REGISTER}"
-    assert graded(plan_of({ONE + name: both})) == {"quorum": both, "register": both}
+@pytest.mark.parametrize("starter", [{}, {ONE + "quorum.py": STARTERS["quorum.py"]}])
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [
+        ("quorum.py", QUORUM.encode("utf-16")),
+        ("mine.py", QUORUM.encode("utf-16")),
+        ("quorum.py", json.dumps({"cells": [{"source": QUORUM.splitlines(keepends=True)}]})),
+        ("quorum.py", zipped({"quorum.py": QUORUM})),
+        ("answer.txt", QUORUM),
+        ("answer.docx", b"PK"),
+    ],
+    ids=["UTF-16", "renamed UTF-16", "notebook", "archive", "text", "Word"],
+)
+def test_a_solution_in_another_format_gets_no_grade(plan_of, starter, name, content):
+    (task,) = plan_of(starter | {ONE + "tasks.py": STARTERS["tasks.py"], ONE + name: content}, "quorum").tasks
+    assert task.needs_review
+
+
+@pytest.mark.parametrize("files", [STARTERS, {"essay.pdf": ""}, {"quorum.py": "print('later')"}])
+def test_a_submission_without_work_keeps_its_zero(plan_of, files):
+    (task,) = plan_of({ONE + name: text for name, text in files.items()}, "quorum").tasks
+    assert not task.needs_review
+
+
+@pytest.mark.parametrize(
+    ("assignment", "name", "function"),
+    [("quorum", "plot_eventual.py", "newest"), ("tasks", "try.py", "claim")],
+)
+def test_a_function_in_another_file_does_not_displace_the_solution(plan_of, assignment, name, function):
+    work = ANSWERS[assignment].RIGHT
+    files = {f"{ONE}{assignment}.py": work, ONE + name: f"def {function}(rows):\n    return rows[-1]\n"}
+    assert graded(plan_of(files, assignment)) == {assignment: work}
 
 
 @pytest.mark.parametrize(
