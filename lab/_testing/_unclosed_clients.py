@@ -6,7 +6,6 @@ Python would warn of them at a later garbage collection. That warning fails whic
 import sys
 import traceback
 import weakref
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -18,11 +17,12 @@ _SOURCE = ("app", "homework", "lab", "proof")  # the project's own clients must 
 
 def close_when_collected(config: pytest.Config) -> None:
     """Close the sockets of each such client together with its handler, until the run of ``config`` ends."""
-    if find_spec("kazoo") is None:
-        return
-    from kazoo.handlers import utils
+    try:
+        from kazoo.handlers import utils
 
-    create = utils.create_socket_pair
+        create = utils.create_socket_pair
+    except (ImportError, AttributeError):  # kazoo is missing, or a test file has replaced it with a mock
+        return
 
     def create_socket_pair(*arguments: Any, **options: Any) -> Any:
         pair = create(*arguments, **options)

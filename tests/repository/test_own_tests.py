@@ -130,6 +130,12 @@ def test_a_users_unclosed_client_fails_no_test(clone):
     assert " 2 passed in " in output.splitlines()[-1]
 
 
+def test_a_test_file_may_replace_kazoo_with_a_mock(clone):
+    test = "import sys, unittest.mock\nsys.modules['kazoo'] = unittest.mock.MagicMock()\ndef test_it(): pass"
+    (clone / "test_mine.py").write_text(test, encoding="utf-8")
+    assert " 1 passed in " in run_pytest(clone, "pytest test_mine.py")
+
+
 def test_an_unclosed_client_of_the_projects_source_is_an_error(clone):
     test = f"from app.leaking import start_and_stop\n{TWO_TESTS}"
     (clone / "test_mine.py").write_text(test, encoding="utf-8")
