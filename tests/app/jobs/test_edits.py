@@ -160,3 +160,13 @@ for name, file, text in [("text", data, "{}"), ("lazy", module, "VALUE = '{}'")]
 def test_the_simulated_lab_uses_edited_files(project):
     output = python("-c", IN_ONE_PROCESS, cwd=project, check=True).stdout
     assert output.split() == [".old", ".new"] * 2
+
+
+def test_the_simulated_lab_logs_a_line_once_after_an_edit(project):
+    job = project / "app" / "jobs" / "mine.py"
+    logs = "import logging\nlog = logging.getLogger('mine')\nlog.addHandler(logging.StreamHandler())\n"
+    job.write_text(f"{job.read_text(encoding='utf-8')}\n{logs}log.warning('imported')\n", encoding="utf-8")
+
+    errors = python("-c", IN_ONE_PROCESS, cwd=project, check=True).stderr
+
+    assert errors.split() == ["imported"] * 3  # at first, and after each of two edits
