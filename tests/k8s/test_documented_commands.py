@@ -144,7 +144,7 @@ def names_what_exists(command):
     words = shlex.split(re.sub(r"<(\w+)>", r"\1", command))
     for option, value in pairwise(words):
         if option == "-f" and value != "-":
-            assert (ROOT / value).is_file()
+            assert (ROOT / value).exists()
         if option == "-k" or (words[1] == "kustomize" and value.startswith("k8s")):
             assert (ROOT / value / "kustomization.yaml").is_file()
         if option == "-l":
