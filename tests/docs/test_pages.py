@@ -102,6 +102,7 @@ MADE = {
     "3_s1_attempt_2026-12-01-10-00-00_quorum.py",
     "full.py",  # a demo that a test writes
     "Quorum.py",
+    "quorum_register.py",
     "app/jobs/letters.py",
     "app/jobs/lines.py",
     "demo_NAME.py",
