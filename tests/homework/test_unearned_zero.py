@@ -83,8 +83,9 @@ def test_a_solution_under_any_name_is_graded_or_gets_no_grade(plan_of, assignmen
         ("quorum.py", zipped({"quorum.py": QUORUM})),
         ("answer.txt", QUORUM),
         ("answer.docx", b"PK"),
+        ("quorum.pdf", b"%PDF"),
     ],
-    ids=["UTF-16", "renamed UTF-16", "notebook", "archive", "text", "Word"],
+    ids=["UTF-16", "renamed UTF-16", "notebook", "archive", "text", "Word", "PDF"],
 )
 def test_a_solution_in_another_format_gets_no_grade(plan_of, starter, name, content):
     (task,) = plan_of(starter | {ONE + "tasks.py": STARTERS["tasks.py"], ONE + name: content}, "quorum").tasks
@@ -109,7 +110,13 @@ def test_a_function_in_another_file_does_not_displace_the_solution(plan_of, assi
 
 @pytest.mark.parametrize(
     "work",
-    [QUORUM, "from mine import *\n", "from mine import (\n    adopts,\n)\n", "adopts = lambda a, b: a < b\n"],
+    [
+        QUORUM,
+        "from mine import *\n",
+        "from mine import (\n    adopts,\n)\n",
+        "adopts = lambda a, b: a < b\n",
+        "import mine\nglobals().update(vars(mine))\n",
+    ],
 )
 def test_a_helper_does_not_make_a_file_the_solution_of_another_assignment(plan_of, work):
     work += "\ndef newer(one, other):\n    return max(one, other)\n"
