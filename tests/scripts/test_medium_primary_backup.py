@@ -11,6 +11,7 @@ import sys
 import time
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from types import SimpleNamespace
 
 import eventlet
@@ -101,16 +102,32 @@ def long_timeout(monkeypatch):
     monkeypatch.setattr(script, "ACK_TIMEOUT_S", 30)
 
 
+class FsyncActions(dict):
+    """The action of each role, and the descriptors of the files for which an action is running."""
+
+    def __init__(self):
+        super().__init__()
+        self.descriptors = set()
+
+    def release_files(self):
+        """Close these files, as a real crash would. Windows cannot rename a file that is still open."""
+        with Path(os.devnull).open("wb") as nothing:
+            while self.descriptors:
+                os.dup2(nothing.fileno(), self.descriptors.pop())
+
+
 @pytest.fixture
 def on_fsync(monkeypatch, tmp_path):
     """A dict. In place of fsync, the backup calls ``on_fsync["backup"](file)``, and the primary likewise."""
-    actions = {}
+    actions = FsyncActions()
 
     def fsync(descriptor):
         synced = stat_of(descriptor)
         files = [file for name in actions for file in tmp_path.glob(f"{name}/*")]
         for file in [file for file in files if os.path.samestat(file.stat(), synced)]:
+            actions.descriptors.add(number_of(descriptor))
             actions[file.parent.name](file)
+            actions.descriptors.discard(number_of(descriptor))
 
     replace_everywhere(monkeypatch, os.fsync, fsync)
     replace_everywhere(monkeypatch, tpool.execute, lambda function, *args: function(*args))
@@ -124,8 +141,12 @@ def replace_everywhere(monkeypatch, function, replacement):
             monkeypatch.setattr(module, name, replacement)
 
 
+def number_of(descriptor):
+    return descriptor if isinstance(descriptor, int) else descriptor.fileno()
+
+
 def stat_of(descriptor):
-    return os.fstat(descriptor if isinstance(descriptor, int) else descriptor.fileno())
+    return os.fstat(number_of(descriptor))
 
 
 def disks(answer, *servers):
@@ -713,7 +734,11 @@ def test_a_role_may_crash_and_restart_after_any_step(
             eventlet.sleep(down_s)
             start(role)
 
-    for _ in steps.each(lambda: processes[role].crash()):
+    def crash():
+        on_fsync.release_files()
+        processes[role].crash()
+
+    for _ in steps.each(crash):
         observer.delete("/jobs", recursive=True)
         answers.clear()
         for name in ("primary", "backup"):
