@@ -21,6 +21,7 @@ MEANT_TO_FAIL = {
     ("16.0", "tests/test_term_project.py"): {"test_counter"},
     ("17.0", "tests/test_term_project.py"): {"test_counter"},
     ("17.1", "tests/test_term_project.py"): {"test_counter"},
+    ("17.2", "tests/test_term_project.py"): {"test_cache", "test_counter"},
 }
 
 
