@@ -30,7 +30,7 @@ def asked(monkeypatch, tmp_path):
         (tmp_path / name).write_text("kazoo==2.11.0\n")
 
     def complaint(words, sources=None, real=prepare.output_if_failed):
-        if "ensurepip" in words:
+        if "ensurepip" in words or words[-1] == "pip":
             return None
         if "pip" not in words:
             return real([*words, "--without-pip"])
