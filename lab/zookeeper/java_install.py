@@ -77,7 +77,8 @@ def require_installation() -> Installation:
             f"{_manual_install_hint()}"
         )
     if command := _apt_command():
-        remedy = f"run `{command}`" if os.geteuid() == 0 else f"run `sudo {command}`"
+        sudo = "" if os.geteuid() == 0 else "sudo "
+        remedy = f"run `{sudo}apt-get update && {sudo}{command}`"
     else:
         remedy = "run `brew install zookeeper`" if shutil.which("brew") else _manual_install_hint()
     raise UnavailableError(f"ZooKeeper or Java is not installed: {remedy}")

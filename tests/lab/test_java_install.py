@@ -65,7 +65,8 @@ def test_too_old_zookeeper_is_skipped_or_refused_with_a_remedy(bare_machine, mon
 @pytest.mark.skipif(not shutil.which("apt-get"), reason="the advice is for Debian")
 def test_without_root_the_exact_command_is_named(bare_machine):
     with pytest.raises(
-        UnavailableError, match=r"sudo apt-get install -y --no-install-recommends zookeeper`$"
+        UnavailableError,
+        match=r"`sudo apt-get update && sudo apt-get install -y --no-install-recommends zookeeper`$",
     ):
         java_install.find_or_install(pytest.fail)
 

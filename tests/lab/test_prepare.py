@@ -200,3 +200,12 @@ def test_supported_python_versions_match_the_makefile():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     versions = [f"3.{minor}" for minor in range(prepare.OLDEST[1], prepare.NEWEST[1] + 1)]
     assert f"for python in {' '.join(versions)}; do" in makefile
+
+
+@pytest.mark.parametrize("user_id", [0, 1000])
+def test_the_advice_for_a_missing_venv_module_updates_the_package_lists(user_id, monkeypatch, tmp_path):
+    monkeypatch.setattr(prepare.os, "geteuid", lambda: user_id)
+    monkeypatch.setattr(prepare, "output_if_failed", lambda words: ["No module named ensurepip"])
+    monkeypatch.setenv(prepare.CONSENT_VARIABLE, "no")
+    with pytest.raises(prepare.SetupError, match=r"apt-get update && (sudo )?apt-get install python3"):
+        prepare.create_venv(tmp_path / "venv", sys.executable, own_pip=True)
