@@ -9,8 +9,8 @@ ROOT = Path(__file__).resolve().parent.parent
 
 
 def surroundings(*hidden):
-    """Return this process's environment without the ZooKeeper variables and the named ones."""
-    hidden = ("ZK_HOSTS", "LAB_CONTROL", *hidden)
+    """Return this process's environment without the named variables, and those that a new shell lacks."""
+    hidden = ("ZK_HOSTS", "LAB_CONTROL", "PYTHONUNBUFFERED", *hidden)
     return {name: value for name, value in os.environ.items() if name not in hidden}
 
 

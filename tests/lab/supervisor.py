@@ -42,7 +42,7 @@ class Supervisor:
         process = subprocess.Popen(
             [sys.executable, "-m", "lab", *arguments],
             cwd=ROOT,
-            env={**surroundings(), "TMPDIR": str(self.directory), "PYTHONUNBUFFERED": "1", **environment},
+            env={**surroundings(), "TMPDIR": str(self.directory), **environment},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
