@@ -2,6 +2,7 @@
 
 import os
 import sys
+import threading
 
 import pytest
 
@@ -90,3 +91,52 @@ def test_a_job_with_a_thread_pool_is_not_repeated_in_a_copy_that_lacks_its_threa
         assert local_output(job, tmp_path) == ANSWER
     finally:
         job.pool.shutdown()
+
+
+def test_a_job_with_a_thread_pool_runs_once(tmp_path, capsys):
+    job = Row("pooled", WITH_A_POOL + WITH_A_TABLE.format("print('reducing')"), "").load(tmp_path)
+    try:
+        local_output(job, tmp_path)
+    finally:
+        job.pool.shutdown()
+    assert capsys.readouterr().out == "reducing\n"
+
+
+PASSES_DATA_IN_SELF = """
+    factor = 0
+    def split(self, *given): self.factor = 1; return super().split(*given)
+    def map(self, phase, piece, given, about): return b"%d" % (self.factor * lines(piece))
+"""
+REPORTS_THE_TIME = """
+    def finish(self, given, results, about, out):
+        import time
+        out.write_bytes(bytes(given) + b" at %d" % time.time_ns())
+"""
+
+
+@pytest.fixture
+def with_a_progress_bar(tmp_path):
+    """Yield a function that loads a job which leaves a daemon thread alive, as tqdm does."""
+    end = threading.Event()
+
+    def check(self, source):
+        threading.Thread(target=end.wait, daemon=True).start()
+        return ".txt"
+
+    def load(body):
+        job = Row("shows_progress", body, "").load(tmp_path)
+        type(job).check = check
+        return job
+
+    yield load
+    end.set()
+
+
+def test_a_progress_bar_does_not_hide_a_jobs_state(with_a_progress_bar, tmp_path):
+    with pytest.raises(ValueError, match="keeps state"):
+        local_output(with_a_progress_bar(PASSES_DATA_IN_SELF), tmp_path)
+
+
+def test_a_progress_bar_does_not_fail_a_correct_job(with_a_progress_bar, tmp_path):
+    job = with_a_progress_bar(WITH_A_TABLE.format("") + REPORTS_THE_TIME)
+    assert local_output(job, tmp_path).startswith(ANSWER)
