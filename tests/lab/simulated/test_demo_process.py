@@ -34,6 +34,11 @@ from kazoo.retry import KazooRetry
 before = time.monotonic()
 KazooRetry().sleep_func(3)
 found["retry_s"] = round(time.monotonic() - before)
+import _imp, datetime as dates
+load, found["metaclasses"] = _imp.exec_dynamic, []
+_imp.exec_dynamic = lambda module: found["metaclasses"].append(type(dates.datetime).__name__) or load(module)
+import numpy.random
+found["clock_error_s"] = round(dates.datetime.now().timestamp() - time.time())
 print(json.dumps(found), flush=True)
 os._exit(0)
 """
@@ -64,3 +69,12 @@ def test_no_watch_fires_until_time_sleep_has_ended(found):
 
 def test_a_session_expires_during_a_long_time_sleep(found):
     assert not found["alive"]
+
+
+def test_a_c_extension_loads_with_the_built_in_datetime(found):
+    """An extension of pandas derives from that class, and crashes if it is a class written in Python."""
+    assert set(found["metaclasses"]) == {"type"}
+
+
+def test_datetime_follows_the_virtual_clock_after_an_extension_has_loaded(found):
+    assert found["clock_error_s"] == 0
