@@ -3,6 +3,8 @@
 The child process is a fake, so that the tests run in virtual time.
 """
 
+import gc
+import weakref
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -80,6 +82,25 @@ def test_a_process_is_not_stopped_as_idle_during_a_later_call(process, child):
     child.call_s = 2 * IDLE_S
     process.call(cut())
     assert not child.kill.called
+
+
+def test_a_call_that_begins_as_the_idle_time_ends_keeps_its_process(process):
+    process.call(cut())
+    eventlet.sleep(IDLE_S)
+    process.call(cut())
+    assert process.pid is not None
+
+
+def test_a_cancelled_idle_timer_does_not_keep_the_callers_job(process):
+    def run_job():
+        job = Mock()
+        process.call(cut())
+        process.call(cut())
+        return weakref.ref(job)
+
+    finished_job = run_job()
+    gc.collect()
+    assert finished_job() is None
 
 
 def test_the_process_is_killed_with_its_caller(process, child):
