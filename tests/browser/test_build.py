@@ -194,3 +194,16 @@ def test_the_site_of_a_handout_offers_its_assignment_and_has_no_dead_link(built_
     built = {one["id"]: one for one in json.loads((handout / "site" / "tab" / "levels.json").read_bytes())}
     assert "code" not in built["lost-update"]
     assert (handout / "site" / built["write-back"]["code"]["address"].partition("#")[0]).is_file()
+
+
+# The two calls have this form in pyodide.asm.mjs of Pyodide 314.0.8.
+GLUE = b"export default t=>Number.isSafeInteger(t)?_PyLong_FromDouble(t):_PyFloat_FromDouble(t)"
+
+
+def test_pyodide_converts_a_number_without_a_tail_call():
+    assert python_packs._adapted_glue(GLUE).endswith(b"?+_PyLong_FromDouble(t):+_PyFloat_FromDouble(t)")
+
+
+def test_a_pyodide_that_converts_numbers_in_another_form_stops_the_build():
+    with pytest.raises(output_folder.BuildError, match="unknown form"):
+        python_packs._adapted_glue(GLUE.replace(b"(t)", b"(e)"))
