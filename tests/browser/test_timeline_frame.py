@@ -62,3 +62,19 @@ def test_markup_from_a_submission_makes_no_request(page, site, other_site):
     timeline.get_by_text("This run did not produce a timeline.").wait_for()
     assert timeline.locator("img, link, [http-equiv=refresh]").count() == 0
     assert downloads == []
+
+
+# As in WebKit, a service worker controls the page, but no header sandboxes the frame.
+HEADER_WITHOUT_EFFECT = """if (window === top) {
+  Object.defineProperty(navigator.serviceWorker, "controller", {value: {}});
+} else if (window.origin !== "null") {
+  addEventListener("message", () => (top.hasLeaked = true));
+}"""
+
+
+def test_a_frame_that_no_header_sandboxes_is_sandboxed_before_it_gets_the_replay(page, site):
+    page.add_init_script(HEADER_WITHOUT_EFFECT)
+    page.goto(f"{site}/demos.html?demo=hard&seed=7&operations=4")
+    result(page)
+    assert page.frame_locator("#timeline").locator(".replay").evaluate("() => window.origin") == "null"
+    assert page.evaluate("window.hasLeaked") is None
