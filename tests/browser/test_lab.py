@@ -106,6 +106,18 @@ def test_the_lesson_shows_the_workers_and_one_panel(first_visit):
     assert first_visit.panels == ["pods", LESSON[0]["panel"]]
 
 
+def test_an_idle_lab_keeps_its_service_worker_alive(tab):
+    """Firefox stops a service worker that gets no events, although it still serves a stream."""
+    tab.evaluate("""() => {
+      const post = ServiceWorker.prototype.postMessage;
+      ServiceWorker.prototype.postMessage = function (...given) {
+        window.woken = this.scriptURL;
+        post.apply(this, given);
+      };
+    }""")
+    assert tab.wait_for_function("() => window.woken", polling=200).json_value().endswith("/seam.js")
+
+
 def test_the_lab_has_the_typeface_of_the_course(tab):
     font = "body => getComputedStyle(body).fontFamily"
     assert tab.frame_locator("#page").locator("body").evaluate(font) == tab.locator("body").evaluate(font)
