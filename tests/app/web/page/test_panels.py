@@ -124,6 +124,7 @@ def test_refused_upload_shows_the_reason(tab):
     [
         ("words.txt", "equalize", "wordcount"),
         ("photo.jpg", "wordcount", "equalize"),
+        ("IMG_0001.HEIC", "wordcount", "equalize"),
         ("thesis.tex", "wordcount", "wordcount"),
         ("words.txt", "letters", "letters"),
     ],
