@@ -8,6 +8,7 @@ from app import settings
 from app.settings import Settings, WorkerSettings
 from app.web.allowed_hosts import build_allowed_hosts
 from lab import public_urls
+from tests.commands import ROOT
 
 CODESPACE = {"CODESPACE_NAME": "octo-cat-7", "GITHUB_CODESPACES_PORT_FORWARDING_DOMAIN": "app.github.dev"}
 HUB = {"JUPYTERHUB_SERVICE_PREFIX": "/user/jane/"}
@@ -84,3 +85,9 @@ def test_the_wsl_network_mode_comes_from_wslinfo(monkeypatch, tmp_path):
     (tmp_path / "wslinfo").write_text('#!/bin/sh\n[ "$1" = --networking-mode ] && echo mirrored\n')
     (tmp_path / "wslinfo").chmod(0o755)
     assert public_urls.wsl_network() == "mirrored"
+
+
+def test_the_wsl2_directions_name_the_page_on_mirrored_networking(monkeypatch):
+    monkeypatch.setattr(public_urls, "own_addresses", lambda: ["172.20.3.4"])
+    page = public_urls.wsl_instructions(8081, WSL2, lambda: "nat")[-1].split()[-1].rstrip(").")
+    assert "networkingMode=mirrored" in (ROOT / page).read_text(encoding="utf-8")
