@@ -7,15 +7,6 @@ The demo's scripted acts are left out. Usage:
 
 Each protocol runs in a copy of the source tree. The runs share the servers, so they run one at a time.
 Each run prints the demo's ``--json`` line to standard error. The final table goes to standard output.
-
-With ten seeds, each of 1,200 operations by 8 clients, on three servers and two busy cores, this many runs
-found a violation:
-
-    the correct version                     0
-    the naive version                       9
-    R=2 and W=2 with five replicas          9
-    no write-back                           8
-    a plain get instead of a checked get    7
 """
 
 import argparse
