@@ -93,6 +93,24 @@ def test_a_job_with_a_thread_pool_is_not_repeated_in_a_copy_that_lacks_its_threa
         job.pool.shutdown()
 
 
+WITH_A_POOL_OF_DAEMONS = """
+    pool = None
+    def map(self, *given):
+        from multiprocessing.pool import ThreadPool
+        self.pool = self.pool or ThreadPool(1)
+        return self.pool.apply(super().map, given)
+"""
+
+
+def test_a_job_with_a_pool_from_multiprocessing_is_not_repeated_in_a_copy(tmp_path, monkeypatch):
+    monkeypatch.setattr(os, "fork", lambda: pytest.fail("the copy would wait for the pool"))
+    job = Row("pooled", WITH_A_POOL_OF_DAEMONS, "").load(tmp_path)
+    try:
+        assert local_output(job, tmp_path) == ANSWER
+    finally:
+        job.pool.terminate()
+
+
 def test_a_job_with_a_thread_pool_runs_once(tmp_path, capsys):
     job = Row("pooled", WITH_A_POOL + WITH_A_TABLE.format("print('reducing')"), "").load(tmp_path)
     try:
