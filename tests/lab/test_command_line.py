@@ -35,7 +35,7 @@ def clean(signum, frame):
     sys.exit(128 + signum)
 signal.signal(signal.SIGINT, clean)
 signal.signal(signal.SIGTERM, clean)
-print("started")
+print("started", flush=True)
 time.sleep(60)
 """
 ONE = ("--servers", "1")
