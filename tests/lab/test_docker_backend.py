@@ -5,6 +5,7 @@ import os
 import socket
 import sys
 import time
+from contextlib import closing
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import ThreadingUnixStreamServer
@@ -26,7 +27,7 @@ class Engine(BaseHTTPRequestHandler):
     pulled = False
 
     def do_GET(self):
-        missing = self.path.endswith("zookeeper/json") and not Engine.pulled
+        missing = "/images/zookeeper" in self.path and not Engine.pulled
         self.answer(404 if missing else 200, {"ApiVersion": "1.41", "Id": "1", "message": "No such image"})
 
     def do_POST(self):
@@ -124,6 +125,26 @@ def test_image_is_pulled_when_credentials_cannot_be_read(here):
     docker_backend.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
     engine.close()
     assert Engine.pulled
+
+
+BROKEN_OFF = {"errorDetail": {"message": "connection reset by peer"}, "error": "connection reset by peer"}
+DENIED = {"message": "pull access denied for zookeeper, repository does not exist"}
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "reason"),
+    [(200, BROKEN_OFF, "the download did not finish; `docker pull zookeeper`"), (404, DENIED, "pull access")],
+)
+def test_a_failed_pull_is_not_reported_as_a_missing_image(here, monkeypatch, status, body, reason):
+    """Once a download has begun, the engine reports an error in the body of a response with status 200."""
+    monkeypatch.setattr(Engine, "pulled", False)
+    monkeypatch.setattr(Engine, "do_POST", lambda engine: engine.answer(status, body))
+
+    with (
+        closing(docker_backend.connect()) as engine,
+        pytest.raises(UnavailableError, match=f"cannot pull zookeeper: {reason}"),
+    ):
+        docker_backend.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
 
 
 def test_docker_error_is_shortened_when_java_works(monkeypatch):
