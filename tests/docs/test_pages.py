@@ -79,6 +79,24 @@ def test_shell_blocks_have_no_comments_or_placeholders(page):
     assert [line for line in commands(page) if re.search(r"(^|\s)#|<\w+[ >]", line)] == []
 
 
+def unprotected_liquid_tags(text):
+    """Return the lines in which Liquid would find a tag or a variable, which it does in code blocks too."""
+    outside = re.sub(r"\{% raw %\}.*?\{% endraw %\}", "", text, flags=re.S)
+    return re.findall(r".*\{[%{].*", outside)
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_a_page_does_not_break_a_github_pages_site_that_contains_it(page):
+    """GitHub Pages reads every Markdown file with Liquid, and an unknown tag stops the whole site's build."""
+    assert unprotected_liquid_tags((ROOT / page).read_text(encoding="utf-8")) == []
+
+
+@pytest.mark.parametrize("line", ["`{% block main %}`", "-o go-template={{.name}}", "{% raw %}"])
+def test_a_liquid_tag_is_protected_only_between_raw_and_endraw(line):
+    protected = f"{{% raw %}}\n{line}\n{{% endraw %}}\n"
+    assert unprotected_liquid_tags(f"{protected}{protected}{line}") == [line]
+
+
 def test_the_documented_exercise_diffs_match_their_patches():
     page = PAGE.read_text(encoding="utf-8")
     assert all(f"docs/exercises/{patch.stem}.txt" in page for patch in ROOT.glob("docs/exercises/*.patch"))
