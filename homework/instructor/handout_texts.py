@@ -78,7 +78,8 @@ You can also [test your own program in this way](docs/guides/term-project.md). S
 ## On minikube
 
 With `minikube`, `kubectl` and `docker`, deploy three ZooKeeper servers and five workers, and run the scripts
-in a pod:
+in a pod. If minikube still has another week of the course, first run `minikube delete`, which deletes
+everything in that cluster:
 
 ```sh
 minikube start --memory 4096 --cpus 2 --container-runtime=docker
@@ -94,8 +95,8 @@ kubectl exec -it deployment/zk-app -- python3 demo_medium_primary_backup.py
 kubectl exec -it deployment/zk-app -- python3 demo_hard_quorum.py
 ```
 
-`make page` then shows the cluster's web UI on http://localhost:8080. To remove the deployment, its data and
-minikube's cluster:
+`make page` then shows the cluster's web UI on http://localhost:8080. Before you deploy a later week, remove
+this deployment, its data and minikube's cluster:
 
 ```sh
 kubectl delete -k k8s
