@@ -86,6 +86,18 @@ def test_user_demo_is_found_by_its_name(log, monkeypatch, capfd):
     assert "demo_yours.py" in capfd.readouterr().err
 
 
+@pytest.mark.parametrize(
+    "name", ["demo_hard_quorum.py", "demo_hard_quorum", "hard_quorum", "hard.py", "../week_9/mine"]
+)
+def test_the_name_of_a_file_gets_no_advice_to_create_a_file(name, capfd):
+    with pytest.raises(SystemExit):
+        command_line.main(["demo", name])
+
+    complaint = capfd.readouterr().err
+    assert "choose from easy, medium, hard" in complaint
+    assert "create" not in complaint
+
+
 UNKNOWN = "unrecognized arguments: --bogus (--help lists the options)"
 
 
