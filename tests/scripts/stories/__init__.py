@@ -1,1 +1,1 @@
-"""These tests run the scripts as programs, unchanged and with the edits that students make."""
+"""These tests run each script from its first step to its verdict."""

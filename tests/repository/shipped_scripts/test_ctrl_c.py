@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from tests.commands import ROOT, python
-from tests.scripts.stories.test_programs import SCRIPTS, roots_in
+from tests.repository.shipped_scripts.test_programs import SCRIPTS, roots_in
 
 pytestmark = [
     pytest.mark.slow,
