@@ -59,6 +59,20 @@ def test_the_summary_has_one_verdict_for_each_demo(log, capfd):
     assert "full protocol" not in output  # with --protocol notes the naive version runs
 
 
+def test_the_summary_allows_for_a_crash_of_a_script(log, capfd):
+    (log.parent / "hard.py").write_text("print('version ' + 1)")
+
+    command_line.main(["demo"])
+
+    assert "hard   VIOLATED or crashed" in capfd.readouterr().err
+
+
+def test_the_summary_of_the_tours_names_the_violated_claim(log, capfd):
+    command_line.main(["tour"])
+
+    assert f"medium VIOLATED {playing.CLAIMS['medium']}" in capfd.readouterr().err
+
+
 def test_every_line_fits_a_projector(log, monkeypatch, capfd):
     def unavailable(*_):
         raise UnavailableError("this reason is long, " * 5)
