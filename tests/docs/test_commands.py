@@ -78,6 +78,8 @@ def check_command(line, is_complete):
     if first != "-m" or is_placeholder(arguments[0]):
         return
     module, *arguments = arguments
+    if module == "dask" and not importlib.util.find_spec(module):
+        pytest.skip("needs distributed, of requirements-dev.txt")
     assert importlib.util.find_spec(module), f"there is no module {module}"
     if module not in WITH_PARSER:
         return
