@@ -5,7 +5,7 @@ from http import HTTPStatus
 
 import pytest
 
-from app.consistency.eventual import parse
+from app.consistency.eventual import INITIAL, parse
 from app.errors import BadSettingError, Malformed
 from app.mapreduce.master.job_list import JobProgress
 from app.mapreduce.records import Manifest
@@ -78,10 +78,16 @@ def test_documented_defaults_and_ranges_match_the_error_message(row, tmp_path):
     assert not default.isdecimal() or re.search(rf"\b{name}={default}\b", str(refused.value))
 
 
+def test_the_shared_configuration_has_the_documented_defaults():
+    """A worker applies no fixed default to a missing key, so only the initial values are numbers."""
+    numbers = {row[0].strip("`"): int(row[1]) for row in rows(SETTINGS, "`chunk_size`") if row[1].isdecimal()}
+    assert numbers == INITIAL
+
+
 @pytest.mark.parametrize("row", rows(SETTINGS, "`chunk_size`"))
 def test_the_shared_configuration_has_the_documented_ranges(row):
     [key], (least, most) = quoted(row[:1]), (int(limit.replace(",", "")) for limit in row[2].split(" to "))
-    for value in (least, int(row[1]), most):
+    for value in (least, most):
         parse(f'{{"chunk_size": 1, "{key}": {value}}}'.encode())
     for value in (least - 1, most + 1):
         with pytest.raises(Malformed):
