@@ -15,6 +15,8 @@ from app.errors import BadSettingError, InDoubt, Malformed, Refused, TooFewRepli
 from app.zookeeper import client as zk
 from app.zookeeper.znode_parsing import MAX_INTEGER
 
+PATIENCE_S = 30.0  # a long timeout does not slow a passing test
+
 versions = st.builds(Version, st.integers(0, 5), st.sampled_from(["", "a", "b", "c"]))
 helds = st.builds(Versioned, versions, st.binary(max_size=3))
 answers_of_some = st.dictionaries(st.integers(1, 5), helds, min_size=1)
@@ -179,7 +181,7 @@ def five(held=V1):
     return dict.fromkeys(range(1, 6), held)
 
 
-def register_over(script, quorum=None, timeout_s=0.5):
+def register_over(script, quorum=None, timeout_s=PATIENCE_S):
     return Register(script, quorum or Quorum(), timeout_s=timeout_s, choose=InThisOrder())
 
 
@@ -274,9 +276,9 @@ def test_a_replica_with_garbage_does_not_vote():
             return ZnodeValue(b"garbage", 0) if index == 1 else super().read(index, deadline)
 
     replicas = OneIsGarbage({**five(), 3: V2})
-    assert Register(replicas, Quorum(), choose=InThisOrder()).read() == V2
+    assert register_over(replicas).read() == V2
     with pytest.raises(TooFewReplicas, match="at least 1 is unavailable"):
-        Register(replicas, Quorum(5, 1, 5)).read()
+        Register(replicas, Quorum(5, 1, 5), timeout_s=PATIENCE_S).read()
 
 
 @given(strong_quorums(), st.randoms(), st.booleans())
@@ -284,7 +286,8 @@ def test_a_refusal_counts_only_dead_replicas(quorum, choose, writes):
     indexes = range(1, quorum.n + 1)
     need = max(quorum.r, quorum.w) if writes else quorum.r
     dead = choose.sample(indexes, choose.randint(quorum.n - need + 1, quorum.n))
-    register = Register(Scripted(dict.fromkeys(indexes, V1), dead=dead), quorum, choose=choose)
+    script = Scripted(dict.fromkeys(indexes, V1), dead=dead)
+    register = Register(script, quorum, timeout_s=PATIENCE_S, choose=choose)
     with pytest.raises(TooFewReplicas) as refusal:
         register.write(b"v2") if writes else register.read()
     (count,) = re.findall(r"but (?:all|at least (\d)) ", str(refusal.value))
@@ -292,13 +295,15 @@ def test_a_refusal_counts_only_dead_replicas(quorum, choose, writes):
     assert "respond" not in str(refusal.value)
 
 
+@pytest.mark.servers("simulated")  # in virtual time, the other replicas always reply before the deadline
+@pytest.mark.usefixtures("ensemble")
 def test_a_refusal_at_the_deadline_counts_the_silent_replicas():
     class OneIsSilent(Scripted):
         def read(self, index, deadline):
             eventlet.sleep(60 if index == 1 else 0)
             return super().read(index, deadline)
 
-    register = register_over(OneIsSilent(five(), dead={4, 5}))
+    register = register_over(OneIsSilent(five(), dead={4, 5}), timeout_s=0.5)
     with pytest.raises(TooFewReplicas, match=r"2 responded, 2 unavailable.* 1 did not respond"):
         register.read()
     register.close()
@@ -314,7 +319,7 @@ def test_a_replica_with_a_pending_request_is_asked_last():
                 eventlet.sleep(0.01)
             return super().read(index, deadline)
 
-    register = Register(OneIsStuck(five()), Quorum(), timeout_s=5.0, choose=InThisOrder())
+    register = register_over(OneIsStuck(five()))
     assert register.read() == V1
     asked.clear()
     assert register.read() == V1
@@ -324,7 +329,7 @@ def test_a_replica_with_a_pending_request_is_asked_last():
 
 def test_many_callers_can_read_concurrently():
     script = Scripted(five())
-    register = register_over(script, timeout_s=30)
+    register = register_over(script)
     threads = [eventlet.spawn(register.read) for _ in range(200)]
     assert [thread.wait() for thread in threads] == [V1] * 200
 
