@@ -112,6 +112,8 @@ def at_most(number, of):
     return AllowedFaults(PARTICIPANT_FAULTS, len(of), number, (0.001, 0.002), (0.001, 0.01))
 
 
+@pytest.mark.servers("simulated")  # in virtual time, the loop always ends within the first turn
+@pytest.mark.usefixtures("ensemble")
 def test_the_nemesis_skips_lost_participants_and_counts_them_as_down():
     recorder = Recorder()
     cast = [Participant(name, Stone(), recorder, print) for name in "abc"]
