@@ -52,7 +52,12 @@ def test_closed_port_is_unreachable():
     assert "make demo" in message
 
 
-def test_silent_server_is_unreachable():
+def test_silent_server_is_unreachable(monkeypatch):
+    def wait_after_dialling(*args, wait=zk.wait_connected):
+        eventually(lambda: silent.connections)  # on a busy machine, the deadline could pass before this
+        return wait(*args)
+
+    monkeypatch.setattr(zk, "wait_connected", wait_after_dialling)
     with closing(Server()) as silent, pytest.raises(Unreachable, match="did not answer within 1 s"):
         zk.connect(silent.host, session_timeout_s=SESSION_S, deadline_s=DEADLINE_S)
     assert silent.connections
