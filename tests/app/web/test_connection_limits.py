@@ -35,6 +35,9 @@ class Door:
         if environ["PATH_INFO"] == "/hold":
             self.held += 1
             self.let_go.wait()
+        if environ["PATH_INFO"] == "/unread":
+            start("200 OK", [])
+            return [b"well"]
         try:
             body = environ["wsgi.input"].read(1 << 16)
         except TimeoutError as late:
@@ -202,7 +205,7 @@ def test_a_slowly_sent_head_or_body_times_out(open_door, limit, begun, more, end
 
 def test_draining_an_unread_body_times_out(open_door):
     door = open_door(body_s=0.3, silence_s=PATIENCE_S)
-    connection = door.say(b"POST / HTTP/1.1\r\nContent-Length: 9000000\r\n\r\n" + bytes(2 << 20))
+    connection = door.say(b"POST /unread HTTP/1.1\r\nContent-Length: 9000000\r\n\r\nabc")
     assert heard(connection).startswith(b"HTTP/1.1 200 ")
 
 
