@@ -11,6 +11,7 @@ from app.web.event_publisher import EventPublisher
 from app.web.previews import PreviewCache
 from app.web.server_sent_events import EventStream
 from app.web.task_progress import TaskGrid
+from tests.conftest import eventually
 
 MANIFEST = Manifest(job="equalize", name="a", size=1, sha256="0" * 64)
 
@@ -20,6 +21,12 @@ def running(number):
     return [
         JobProgress(str(index), MANIFEST, "running", "count", total=9, finished={}) for index in range(number)
     ]
+
+
+def hold(previews, progress):
+    """Hold a job's input, and wait until a thread has opened it."""
+    previews.hold(progress)
+    eventually(lambda: progress.id in previews._inputs)
 
 
 def test_each_running_job_keeps_its_tasks_however_many_there_are():
@@ -35,8 +42,10 @@ def test_the_input_of_a_running_job_is_opened_once(tmp_path):
     shared, opened = Volume(tmp_path), []
     watched = SimpleNamespace(upload=lambda *job: opened.append(job) or shared.upload(*job))
     previews, jobs = PreviewCache(watched, None), running(5)
-    for progress in jobs * 2:
+    for progress in jobs:
         shared.upload(progress.id, MANIFEST.sha256).write_bytes(b"x")
+        hold(previews, progress)
+    for progress in jobs:
         previews.hold(progress)
         eventlet.sleep(0.01)
     previews.release()
@@ -49,8 +58,7 @@ def test_an_evicted_input_is_shown_when_a_page_asks_for_it(tmp_path):
     previews = PreviewCache(shared, drawn)
     for progress in jobs:
         shared.upload(progress.id, MANIFEST.sha256).write_bytes(progress.id.encode())
-        previews.hold(progress)
-        eventlet.sleep(0.01)
+        hold(previews, progress)
     assert previews.get(jobs[0], "before") == b"0"
     previews.release()
 
