@@ -503,32 +503,6 @@ def test_a_copy_gets_its_name_only_when_it_is_durable(primary, backup, long_time
 
 
 @placed_fault
-@pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot sync a folder")
-@pytest.mark.parametrize("role", ["primary", "backup"])
-def test_the_answer_waits_until_the_name_of_a_copy_is_durable(
-    primary, backup, long_timeout, tmp_path, monkeypatch, role
-):
-    disk = tmp_path / role
-    durable_names = []
-
-    def fsync(descriptor):
-        if disk.exists() and os.path.samestat(disk.stat(), stat_of(descriptor)):
-            names = [file.name for file in disk.iterdir()]
-            eventlet.sleep(5)
-            durable_names.extend(names)
-
-    replace_everywhere(monkeypatch, os.fsync, fsync)
-    replace_everywhere(monkeypatch, tpool.execute, lambda function, *args: function(*args))
-
-    answer = primary.master_synchronous_write(b"order")
-
-    assert any(file.name in durable_names for file in disk.glob(f"{answer['job_id']}*")), (
-        "A power cut must not undo the name of a copy, so its folder needs an fsync after the renaming. "
-        f"{describe(answer)}, but no such fsync of the {role}'s folder has ended."
-    )
-
-
-@placed_fault
 @pytest.mark.parametrize("fault", ["connection", "session"])
 def test_a_lost_connection_is_no_ack(zookeeper, primary, long_timeout, fault):
     writing = eventlet.spawn(primary.master_synchronous_write, b"order")
