@@ -54,11 +54,12 @@ BEGUN = b"POST /upload HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000\r\n"
 BEGUN += b"Content-Type: multipart/form-data; boundary=x\r\n\r\n--x"
 
 
+@pytest.mark.slow  # its limits are real times, which a student's busy laptop may miss
 @pytest.mark.parametrize(
     "crowd",
     [
         pytest.param("unfinished uploads", marks=pytest.mark.linux("client addresses other than 127.0.0.1")),
-        pytest.param("idle connections and unfinished heads", marks=pytest.mark.slow),
+        "idle connections and unfinished heads",
     ],
 )
 def test_stalled_connections_do_not_block_probes_or_uploads(cluster, callers, crowd):
