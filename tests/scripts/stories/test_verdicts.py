@@ -1,4 +1,4 @@
-"""This test checks each script's own verdict. It holds after any edit that keeps the guarantees."""
+"""This test checks each script's own verdict. A harmless edit of a script does not change it."""
 
 import importlib
 
