@@ -26,9 +26,10 @@ def releases_of(files):
 
 
 def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it():
-    assert releases_of(TRACES) >= {"13.0", "14.0", "15.0", "16.0", "17.0", "17.1", "17.2", "17.3"}
-    assert releases_of(CACHED_RESULTS) >= {"13.0", "14.0", "15.0", "16.0", "17.0", "17.1", "17.2", "17.3"}
-    assert releases_of(SCENARIOS) >= {"14.0", "15.0", "16.0", "17.0", "17.1", "17.2", "17.3"}
+    since_14 = {"14.0", "15.0", "16.0", "17.0", "17.1", "17.2", "17.3", "17.4"}
+    assert releases_of(TRACES) >= {"13.0", *since_14}
+    assert releases_of(CACHED_RESULTS) >= {"13.0", *since_14}
+    assert releases_of(SCENARIOS) >= since_14
 
 
 @pytest.mark.parametrize("name", ["course/chapters.toml", "course/levels.toml", "site_storage.json"])
