@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import eventlet
 import pytest
 
-from app.consistency.engine.disk import Disk, KeyedLock, sha256
+from app.consistency.engine.disk import Disk, KeyedLock, fsync, sha256
 from tests.app.consistency.sync_log import SyncLog
 
 PAYLOAD = b"payload"
@@ -53,6 +53,14 @@ def test_a_failed_save_keeps_a_copy_that_was_only_misread(tmp_path, monkeypatch)
             disk.save("job", PAYLOAD)
 
     assert disk.load("job", sha256(PAYLOAD)) == PAYLOAD
+
+
+@pytest.mark.parametrize(("name", "number"), [(NAME, errno.EINVAL), (".", errno.EIO), (".", errno.ENOSPC)])
+def test_a_failed_sync_is_an_error_unless_a_folder_does_not_support_it(tmp_path, monkeypatch, name, number):
+    (tmp_path / NAME).write_bytes(PAYLOAD)
+    monkeypatch.setattr(os, "fsync", Mock(side_effect=OSError(number, "injected")))
+    with pytest.raises(OSError, match="injected"):
+        fsync(tmp_path / name)
 
 
 def test_a_wait_that_timed_out_does_not_release_the_lock_of_its_holder():

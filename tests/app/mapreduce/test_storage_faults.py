@@ -1,7 +1,8 @@
-"""These tests check that unreadable and foreign files do not stop a worker from repairing its copies."""
+"""These tests check that unreadable files, foreign files and limited file systems do not stop a worker."""
 
 import errno
 import os
+import stat
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -11,6 +12,7 @@ from app.jobs.checksummed_files import ByteSlice, Damaged
 from app.mapreduce import uploads
 from app.mapreduce.uploads import UploadDisk, UploadSweeper
 from app.mapreduce.volume import Volume
+from tests.app.mapreduce.job_cast import OUTPUT, JobCast
 
 
 @pytest.mark.parametrize(("number", "expected"), [(errno.EIO, Damaged), (errno.EMFILE, OSError)])
@@ -42,3 +44,16 @@ def test_a_due_full_sweep_runs_even_if_other_jobs_just_ended(sweeper):
     sweeper._ended.add("another")
     sweeper._sweep()
     assert sweeper._disk.job_ids() == set()
+
+
+@pytest.mark.servers("simulated")
+def test_a_job_runs_on_a_volume_that_cannot_sync_a_folder(cast, tmp_path, monkeypatch):
+    def fsync_as_on_9p(handle):
+        if stat.S_ISDIR(os.fstat(handle).st_mode):
+            raise OSError(errno.EINVAL, "Invalid argument")
+
+    monkeypatch.setattr(os, "fsync", fsync_as_on_9p)
+    job = JobCast(cast, tmp_path, monkeypatch)
+    job.upload()
+    job.start_worker()
+    assert job.output() == OUTPUT
