@@ -3,6 +3,8 @@
 They also check that an update takes away neither typed text nor the keyboard focus.
 """
 
+import os
+
 import pytest
 
 from tests.app.web.page.conftest import photo
@@ -28,6 +30,66 @@ def test_an_upload_that_was_aborted_is_sent_again_under_another_key(tab):
     tab.says("#said", "stored on two disks")
     assert len(set(keys)) == 2
     assert keys[0] not in keys[1:]
+
+
+@pytest.fixture
+def chosen(tab, tmp_path):
+    """Return a text file on the disk that the user has chosen in the upload form."""
+    file = tmp_path / "notes.txt"
+    file.write_text("the first version")
+    os.utime(file, (1e9, 1e9))  # the browser notices an edit by the file's time
+    tab.page.set_input_files("#drop input", file)
+    return file
+
+
+def test_an_upload_whose_response_was_lost_is_sent_again_under_its_key(tab, chosen):
+    lose_the_first_response = """() => {
+        const send = fetch;
+        window.jobIds = [];
+        window.fetch = async (url, options) => {
+            const response = await send(url, options);
+            if (!url.endsWith("upload") || !response.ok) return response;
+            jobIds.push((await response.clone().json()).job_id);
+            if (jobIds.length === 1) throw new TypeError("Failed to fetch");
+            return response;
+        };
+    }"""
+    tab.page.evaluate(lose_the_first_response)
+    tab.press("#upload button")
+
+    tab.says("#said", f"{chosen.name} was stored on two disks")
+    first, second = tab.page.evaluate("jobIds")
+    assert first == second
+
+
+def test_an_edited_file_is_uploaded_after_it_was_chosen_again(tab, chosen):
+    tab.press("#upload button")
+    tab.says("#said", "stored on two disks")
+    chosen.write_text("edited")
+
+    tab.press("#upload button")
+
+    tab.says("#said", "cannot read notes.txt", "Choose the file again")
+    assert tab.page.input_value("#drop input") == ""
+    tab.page.set_input_files("#drop input", chosen)
+    tab.press("#upload button")
+    tab.says("#pictures", "edited")
+
+
+def test_a_file_that_was_moved_is_reported_as_unreadable(tab, chosen):
+    chosen.rename(chosen.with_name("moved.txt"))
+    tab.press("#upload button")
+    assert "doubt" not in tab.says("#said", "cannot read notes.txt")
+
+
+def test_an_unanswered_upload_stays_in_doubt_when_its_file_becomes_unreadable(tab, chosen):
+    tab.page.route("**/upload", lambda route: route.abort())
+    tab.press("#upload button")
+    tab.says("#said", "trying again")
+
+    chosen.write_text("edited")
+
+    assert "In doubt" in tab.says("#said", "cannot read notes.txt")
 
 
 @pytest.mark.parametrize(
