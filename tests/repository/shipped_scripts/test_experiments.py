@@ -113,12 +113,17 @@ def test_an_edit_has_the_expected_effect(run, experiment):
 
 
 SAVE = "save(self.disk / job_id, payload_data)\n            "
-IGNORES = 'ignores the update: {error}")'
+UPDATED = "            self.updated.set()\n"
 # The edits that the scripts suggest after "Try:", with the beginning of their verdicts.
 SUGGESTIONS = {
     "chunk size": (EASY, "= 2048", "= 4096", "held"),
     "unconditional set": (EASY, ", version=stat.version", "", "violated: the workers converged"),
-    "the watch ends": (EASY, IGNORES, f"{IGNORES}\n        return False", "in doubt: after 10 s, worker 1"),
+    "the watch ends": (
+        EASY,
+        UPDATED,
+        f"{UPDATED}            return False\n",
+        "in doubt: after 10 s, worker 1",
+    ),
     "no ACK": (MEDIUM, ACK, "", "in doubt: even in step 1"),
     "early ACK": (MEDIUM, SAVE, f"{ACK}; {SAVE}", "violated: b'order-1' was acknowledged before"),
     "slow backup": (MEDIUM, FETCH, f"time.sleep(3); {FETCH}", "in doubt: even in step 1"),
