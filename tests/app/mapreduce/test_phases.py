@@ -255,4 +255,6 @@ def test_a_job_waits_if_a_worker_keeps_reporting_an_intact_input_as_damaged(job,
     job.start()
     elsewhere = Volume(tmp_path / "another volume")
     place.started(TaskWorker(job.client, "worker", elsewhere, InProcess(), lambda: (0, 1), Mock(), JOB_ID))
-    assert "SHARED_DIR" in eventually(lambda: job.progress.waits)
+    reason = eventually(lambda: job.progress.waits)
+    assert "SHARED_DIR" in reason
+    assert "run_locally" in reason
