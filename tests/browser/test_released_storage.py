@@ -10,7 +10,9 @@ from tests.commands import ROOT
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 # For each release, the parts that are finished now because they lacked only a level that has been merged.
-NEWLY_FINISHED = {"14.0": 3, "15.0": 0, "16.0": 0, "17.0": 0, "17.1": 0, "17.2": 0, "17.3": 0, "17.4": 0}
+NEWLY_FINISHED = {
+    "14.0": 3, "15.0": 0, "16.0": 0, "17.0": 0, "17.1": 0, "17.2": 0, "17.3": 0, "17.4": 0, "17.5": 0,
+}  # fmt: skip
 
 
 @pytest.fixture(params=NEWLY_FINISHED)

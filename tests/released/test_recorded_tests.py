@@ -24,6 +24,7 @@ MEANT_TO_FAIL = {
     ("17.2", "tests/test_term_project.py"): {"test_cache", "test_counter"},
     ("17.3", "tests/test_term_project.py"): {"test_cache", "test_counter"},
     ("17.4", "tests/test_term_project.py"): {"test_cache", "test_counter"},
+    ("17.5", "tests/test_term_project.py"): {"test_cache", "test_counter"},
 }
 
 

@@ -26,7 +26,7 @@ def releases_of(files):
 
 
 def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it():
-    since_14 = {"14.0", "15.0", "16.0", "17.0", "17.1", "17.2", "17.3", "17.4"}
+    since_14 = {"14.0", "15.0", "16.0", "17.0", "17.1", "17.2", "17.3", "17.4", "17.5"}
     assert releases_of(TRACES) >= {"13.0", *since_14}
     assert releases_of(CACHED_RESULTS) >= {"13.0", *since_14}
     assert releases_of(SCENARIOS) >= since_14
