@@ -42,6 +42,12 @@ def unreached(hosts):
     return str(refused.value)
 
 
+def test_a_znode_without_data_reads_as_empty_and_not_as_missing(client):
+    stat = client.create("/mine", None, include_data=True)[1]
+    assert client.get("/mine") == (None, stat)
+    assert zk.get_all(client, ["/mine", "/missing"], zk.Deadline(20)) == [(b"", stat), None]
+
+
 # --- connecting and disconnecting -----------------------------------------------------------------------
 
 
