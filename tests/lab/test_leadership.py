@@ -38,6 +38,22 @@ def test_malformed_epoch_is_ignored():
     assert followed.told == [None, "worker-1", "worker-2"]
 
 
+@pytest.mark.parametrize("data", [b"", None])
+def test_an_epoch_without_data_is_malformed_like_an_empty_one(data, caplog):
+    followed = Followed()
+    followed.hear(FIRST)
+    followed._seen(data, SimpleNamespace(version=9))
+    assert followed.told == ["worker-1"]
+    assert "not a valid epoch" in caplog.text
+
+
+def test_a_missing_epoch_means_that_there_is_no_leader():
+    followed = Followed()
+    followed.hear(FIRST)
+    followed._seen(None, None)
+    assert followed.told == ["worker-1", None]
+
+
 def test_dead_leader_is_cleared_until_it_leads_a_new_epoch():
     followed = Followed()
     followed.hear(FIRST)

@@ -79,12 +79,14 @@ def watch_global_config(data: bytes | None, stat: Any, event: Any = None, *, cli
     the data is invalid, the last valid configuration is kept.
 
     Args:
-        data: The znode's data, or None if the znode does not exist.
-        stat: The znode's metadata. Ignored.
+        data: The znode's data, or None if the znode has no data or does not exist.
+        stat: The znode's metadata, or None if the znode does not exist.
         event: The watch event. Ignored.
         client: Ignored. The tours add this keyword to all functions that the notes name.
     """
-    del stat, event, client
+    del event, client
+    if data is None and stat is not None:  # a znode without data means the same as an empty one
+        data = b""
     try:
         configuration = parse(data) if data is not None else {}  # JSON is only data, so no code runs
     except Malformed as error:

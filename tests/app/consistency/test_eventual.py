@@ -202,6 +202,16 @@ def test_invalid_config_is_logged_once_and_the_last_good_one_is_kept(place, clie
     assert caplog.text.count("keeping the last valid configuration") == 7
 
 
+@pytest.mark.parametrize("data", [b"", None])
+def test_the_watch_rejects_a_znode_without_data_like_an_empty_one(place, client, data):
+    subscriber = replica(place, refresh_s=NEVER_S)
+    good = publish_until_held(subscriber, client, {"chunk_size": 5})
+    client.set(paths.CONFIG, data)
+    eventually(lambda: subscriber.rejected)
+    assert subscriber.rejected.startswith("invalid configuration: ")
+    assert subscriber.copy == good
+
+
 @pytest.mark.slow
 @pytest.mark.servers("real")
 def test_replica_starts_although_an_acl_denies_reading_the_config(place, client, caplog):

@@ -97,6 +97,14 @@ def test_the_watch_keeps_the_last_good_value_on_invalid_data():
         assert easy.global_app_config == {"chunk_size": 512}
 
 
+@pytest.mark.parametrize(
+    ("data", "stat", "is_invalid"), [(b"", "a stat", True), (None, "a stat", True), (None, None, False)]
+)
+def test_the_watch_warns_of_an_empty_znode_but_not_of_a_missing_one(data, stat, is_invalid, caplog):
+    easy.watch_global_config(data, stat)
+    assert ("the last good configuration is kept" in caplog.text) == is_invalid
+
+
 def test_a_pushed_update_reaches_a_replica(config, place):
     replica = place.started(ConfigReplica(place.client(), "replica-1"))
     pushed = easy.master_push_update(client=config)
