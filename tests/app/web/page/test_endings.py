@@ -82,6 +82,24 @@ def test_a_file_that_was_moved_is_reported_as_unreadable(tab, chosen):
     assert "doubt" not in tab.says("#said", "cannot read notes.txt")
 
 
+def test_a_file_that_was_edited_before_the_first_attempt_is_refused(tab, chosen):
+    tab.page.locator("#drop input").evaluate("input => input.files[0].size")  # the browser notes its time now
+    chosen.write_text("edited")
+    tab.press("#upload button")
+    assert "doubt" not in tab.says("#said.refused", "cannot read notes.txt")
+
+
+def test_an_upload_is_in_doubt_when_its_file_is_edited_during_the_first_attempt(tab, chosen):
+    def edit_and_lose_the_response(route):
+        chosen.write_text("edited")
+        route.abort()
+
+    tab.page.route("**/upload", edit_and_lose_the_response)
+    tab.press("#upload button")
+
+    assert "In doubt" in tab.says("#said", "cannot read notes.txt")
+
+
 def test_an_unanswered_upload_stays_in_doubt_when_its_file_becomes_unreadable(tab, chosen):
     tab.page.route("**/upload", lambda route: route.abort())
     tab.press("#upload button")
