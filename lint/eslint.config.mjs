@@ -8,7 +8,7 @@ const fromTop = (pattern) => pattern.replace("../", "");
 const files = tsconfig.include.map(fromTop);
 
 export default [
-  { ignores: ["**/*", "!{app,browser,docs}/", "!{app,browser,docs}/**/", ...files.map((file) => `!${file}`)] },
+  { ignores: ["**/*", "!{app,browser,docs,tests}/", "!{app,browser,docs}/**/", ...files.map((file) => `!${file}`)] },
   { ignores: tsconfig.exclude.map(fromTop) },
   { ...js.configs.recommended, files, languageOptions: { globals: globals.browser } },
 ];
