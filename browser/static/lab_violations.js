@@ -19,7 +19,7 @@ export const versionOf = ({ protocol }) => (protocol === "notes" ? "naive versio
 /** @param {Violation[]} known */
 function show(known) {
   violations = known;
-  menu.replaceChildren(...known.map((one) => element("option", {}, `${one.at_s.toFixed(1)} s, ${versionOf(one)}`)));
+  menu.replaceChildren(...known.map((one) => element("option", { value: one.key }, `${one.at_s.toFixed(1)} s, ${versionOf(one)}`)));
   menu.selectedIndex = known.length - 1;
   byId("violations").hidden = byId("has-violation").hidden = !known.length;
 }
