@@ -9,6 +9,7 @@ from app.lesson.questions import LESSON
 from tests.app.classroom.live.test_fault_buttons import all_alive
 from tests.chromium import serious_faults
 from tests.client import TRIES
+from tests.translation import translate
 
 pytestmark = pytest.mark.slow
 
@@ -93,6 +94,16 @@ def test_whole_lesson_can_be_done_with_the_enter_key(tab, cluster, axe):
         cluster.settle()
         all_alive(tab)
     assert not serious_faults(tab.page, axe)
+
+
+def test_a_translated_lesson_notices_that_its_upload_was_stored(tab):
+    translate(tab.page)
+    tab.press("#lesson-open")
+
+    tab.press("#lesson-do")
+
+    did(tab)
+    assert phase(tab) == "result"
 
 
 def test_exactly_one_button_is_highlighted(tab):
