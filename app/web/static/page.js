@@ -100,7 +100,7 @@ function enlarge(large) {
 }
 click("projector", () => enlarge(sessionStorage.getItem(LARGE) !== "true"));
 enlarge(sessionStorage.getItem(LARGE) === "true");
-for (const word of document.querySelectorAll("dfn")) word.replaceWith(...explained(word.textContent));
+for (const word of document.querySelectorAll("dfn")) word.replaceWith(...explained(word.dataset.word));
 
 // A click on a panel fills the screen with it; another one, or Escape, goes back.
 const panels = document.querySelectorAll("#bench > section");

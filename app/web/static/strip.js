@@ -23,7 +23,7 @@ export class Strip {
       };
       this.tell([...this.marks.values()].reverse().sort((a, b) => distance(a) - distance(b))[0]);
     });
-    strip.addEventListener("pointerover", ({ target }) => this.tell([...this.marks.values()].find((mark) => mark.element === target)));
+    strip.addEventListener("pointerover", ({ target }) => this.tell([...this.marks.values()].find((mark) => mark.element.contains(target))));
     strip.addEventListener("keydown", (event) => {
       const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
       if (!step) return;

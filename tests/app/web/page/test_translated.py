@@ -6,7 +6,7 @@ Most of them give a panel its data directly, and need no cluster.
 import pytest
 
 from tests.app.web.page.conftest import photo
-from tests.app.web.page.test_kubernetes_pods import NAMES, five, page, show
+from tests.app.web.page.test_kubernetes_pods import NAMES, NEW, WEB, five, page, show
 from tests.translation import BROWSERS, translate
 
 __all__ = ["page"]
@@ -57,3 +57,61 @@ def test_the_feedback_on_an_answer_is_removed_at_the_next_question(page):
         });
     }"""
     assert page.evaluate(show_feedback) == ["", "✓ A is right.", ""]
+
+
+def test_the_button_of_an_active_fault_is_pressed(page):
+    show(page, five(NAMES))
+    page.evaluate("async () => { window.faults = new (await import('/static/faults.js')).Faults(panel); }")
+    page.evaluate("faults.show({})")
+    translate(page)
+
+    page.evaluate("(harms) => faults.show(harms)", {NAMES[0]: {"fault": "cut", "left_s": 60}})
+
+    assert page.locator(".cut[aria-pressed=true]").count() == 1
+
+
+def test_a_picture_stays_if_it_cannot_be_loaded_again(page):
+    page.route("**/preview/*", lambda route: route.abort())
+    picture = WEB / "static" / "icon.svg"
+    page.route("**/preview/*", lambda route: route.fulfill(path=picture), times=1)
+    page.evaluate("async () => { window.jobs = new (await import('/static/job.js')).Job(panel); }")
+    translate(page)
+
+    for job in ("first", "second"):  # the second address is not in the browser's cache
+        page.evaluate("(id) => jobs.look({id, name: 'a.png', state: 'running'})", job)
+
+    assert page.locator("#pictures img").count() == 1
+
+
+def test_the_task_of_a_replaced_pod_loses_the_pods_number(page):
+    show(page, five(NAMES))
+    show_task = """async (pod) => {
+        const phase = new (await import("/static/task_grid.js")).Phase("map", 1);
+        phase.take({did: {[pod]: "0"}, held: {}});
+        phase.paint(() => true, false);
+        document.getElementById("phases").append(phase.element);
+    }"""
+    page.evaluate(show_task, NAMES[0])
+    translate(page)
+
+    show(page, five([NEW, *NAMES[1:]]))
+
+    assert page.locator("#phases :is(.badge, i)").all_text_contents() == ["–", "–"]
+
+
+def test_the_strip_describes_the_mark_under_the_pointer(page):
+    show_mark = """async () => new (await import("/static/strip.js")).Strip()
+        .take({key: "a", kind: "cut", words: "level", at: Date.now(), to: null})"""
+    page.evaluate(show_mark)
+    translate(page)
+
+    page.locator("#strip-lanes .cut font font").dispatch_event("pointerover")
+
+    assert page.text_content("#strip-said").endswith("level")
+
+
+def test_a_heading_that_was_translated_before_the_page_started_has_its_definition(page):
+    page.route("**/events*", lambda route: route.abort())
+    translate(page)
+    page.evaluate("async () => { await import('/static/page.js'); }")
+    assert page.locator("#pods-title dfn[data-means]").count() == 1
