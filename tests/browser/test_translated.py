@@ -4,7 +4,8 @@ import re
 
 import pytest
 
-from tests.browser.pages import block_python
+from tests.browser.pages import block_python, submit
+from tests.translation import translate
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -20,3 +21,37 @@ def test_the_option_of_a_violation_in_the_lab_has_a_value(page, site):
     add = "async (report) => (await import('./tab/lab_violations.js')).addViolation(report)"
     page.evaluate(add, {"key": "violated 3 notes", "at_s": 4})
     assert page.locator("#violation option").get_attribute("value") == "violated 3 notes"
+
+
+def test_the_checker_shows_its_results(page, site):
+    page.goto(f"{site}/judge.html")
+    translate(page)
+    # The output is on the page, and so is translated, before the run ends.
+    print_at_once = """async () => {
+        const { prototype } = (await import("./tab/run.js")).Run;
+        const { hear } = prototype;
+        prototype.hear = function (news) {
+            hear.call(this, news);
+            this.flush();
+        };
+    }"""
+    page.evaluate(print_at_once)
+
+    submit(page)
+
+    page.locator("#verdict:not(:empty)").wait_for(state="attached")
+    assert page.locator("[data-model=linearizable][data-verdict=violated]").count() == 1
+
+
+def test_the_address_of_a_tour_names_the_current_act(page, site):
+    page.goto(f"{site}/demos.html")
+    translate(page)
+
+    submit(page)
+
+    page.locator("#enter:visible").wait_for()
+    acts = page.locator("#text .act").count()
+    while page.locator("#text .act").count() < acts + 2:
+        page.locator("#enter").click()
+        page.locator("#enter:visible").wait_for()
+    assert page.evaluate("location.hash") == f"#act-{acts + 2}"
