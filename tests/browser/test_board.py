@@ -9,6 +9,7 @@ import pytest
 from browser.build.steps import STEPS_FILE
 from lab.scenarios import Game, frame
 from tests.browser.pages import accessibility_faults, block_python
+from tests.translation import translate
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -78,6 +79,18 @@ def test_a_wire_touches_only_its_sender_its_message_and_its_receiver(width, page
     traced = page.evaluate(TRACE_WIRES, [empty | {"waiting": waiting} for waiting in subsets])
     for waiting, wires in zip(subsets, traced, strict=True):
         assert sorted(wires) == [[one["from"], f"{one['from']} {one['to']}", one["to"]] for one in waiting]
+
+
+def test_unchanged_cards_and_messages_stay_still_in_a_translated_page(page):
+    unchanged = position(*CONFLICT) | {"delivered": []}
+    show(page, unchanged)
+    translate(page)
+    # A changed card or message changes its scale. A client may still walk, as the translation changes widths.
+    count_movements = """(frame) => {
+      board.show(withNumbers(frame, null), { animate: true });
+      return document.getAnimations().filter(({ effect }) => "scale" in effect.getKeyframes()[0]).length;
+    }"""
+    assert page.evaluate(count_movements, unchanged) == 0
 
 
 def test_no_wire_crosses_a_partition(page):
