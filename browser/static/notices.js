@@ -8,9 +8,12 @@
 export function showNotice(topic, text) {
   const id = `notice-${topic}`;
   const previous = document.getElementById(id);
-  if (previous?.textContent === text) return; // a screen reader would read it again
+  if (previous?.dataset.text === text) return; // a screen reader would read it again
   previous?.remove();
-  if (text) document.getElementById("notices")?.append(Object.assign(document.createElement("p"), { id, textContent: text }));
+  if (!text) return;
+  const notice = Object.assign(document.createElement("p"), { id, textContent: text });
+  notice.dataset.text = text; // a browser may translate the shown text
+  document.getElementById("notices")?.append(notice);
 }
 
 /**

@@ -55,3 +55,27 @@ def test_the_address_of_a_tour_names_the_current_act(page, site):
         page.locator("#enter").click()
         page.locator("#enter:visible").wait_for()
     assert page.evaluate("location.hash") == f"#act-{acts + 2}"
+
+
+@pytest.mark.parametrize(
+    ("module", "call", "selector"),
+    [
+        ("course", "showPart('models', 'write')", "#next-part"),
+        ("notices", "showNotice('file', 'The file is empty.')", "#notice-file"),
+        ("run", "loading(0)", "#said"),
+    ],
+)
+def test_an_update_keeps_the_translation_of_an_unchanged_text(module, call, selector, page, site):
+    block_python(page).goto(f"{site}/judge.html")
+    page.locator("#loaded").wait_for(state="detached")
+    translate(page)
+    update_twice = f"""async () => {{
+        const module = await import("./tab/{module}.js");
+        const shown = () => document.querySelector("{selector}").textContent;
+        await module.{call};  // the translator acts during the await
+        const translated = shown();
+        module.{call};
+        return [translated, shown()];
+    }}"""
+    translated, shown = page.evaluate(update_twice)
+    assert shown == translated
