@@ -45,7 +45,7 @@ export function showConfiguration({ pods, away, config }) {
 const STEPS = [
   // lane from, lane to, step, words
   [1, 2, "copied", (t) => `${shortName(t.primary)} saves the file`],
-  [2, 3, "published", (t) => `primary creates /jobs/${t.job.slice(0, 4)}…`],
+  [2, 3, "published", (t) => ["primary creates ", h("span", { translate: "no" }, `/jobs/${t.job.slice(0, 4)}…`)]],
   [3, 4, "copying", (t) => `${shortName(t.backup)} saves a copy`],
   [4, 3, "acking", () => "backup sends the ACK"],
   [3, 2, "acknowledged", () => "primary receives the ACK"],
@@ -73,7 +73,7 @@ export function showTrail(trail, leader) {
     const store = step === "acking" ? t.store_ms?.acknowledged : step === "decided" ? t.store_ms?.decided : null;
     const when = [step !== "answered" && at[step] != null ? ms(at[step]) : "", store != null ? `ZK clock +${store} ms` : ""].filter(Boolean).join(" · ");
     return h("li", { class: !seen && "open" }, h("span", "way", h("b", `${from < to ? "right" : "left"} lane${Math.min(from, to)}`)),
-      h("span", "what", words(t)), h("span", "when", when || (seen ? "" : open)));
+      h("span", "what", ...[words(t)].flat()), h("span", "when", when || (seen ? "" : open)));
   });
   put("lanes", h("ol", "steps", heads, ...steps));
   say("trail-said", former ? "under an earlier master" : "latest upload");

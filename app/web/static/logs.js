@@ -49,7 +49,7 @@ export class Logs {
     let pane = this.panes.get(pod);
     if (!pane) {
       const list = h("div", { tabindex: "0", role: "log", "aria-live": "off", "aria-label": `log of ${pod}` });
-      pane = { list, last: 0, element: h("section", "pane", h("h3", {}, badge(pod), h("span", {}, pod)), list) };
+      pane = { list, last: 0, element: h("section", "pane", h("h3", { translate: "no" }, badge(pod), h("span", {}, pod)), list) };
       this.panes.set(pod, pane);
       place("panes", this.panes, pod);
       for (const old of [...this.panes.keys()].slice(0, -10)) {

@@ -7,7 +7,7 @@ import pytest
 
 from tests.app.web.page.conftest import photo
 from tests.app.web.page.test_kubernetes_pods import NAMES, NEW, WEB, five, page, show
-from tests.translation import BROWSERS, translate
+from tests.translation import BROWSERS, changed_by_translation, translate
 
 __all__ = ["page"]
 
@@ -115,3 +115,29 @@ def test_a_heading_that_was_translated_before_the_page_started_has_its_definitio
     translate(page)
     page.evaluate("async () => { await import('/static/page.js'); }")
     assert page.locator("#pods-title dfn[data-means]").count() == 1
+
+
+def test_names_and_data_are_not_translated_but_prose_is(page):
+    page.route("**/result.txt", lambda route: route.fulfill(body="some words"))
+    page.route("**/preview/*", lambda route: route.abort())
+    page.route("**/vote/code.svg", lambda route: route.abort())
+    show(page, five(NAMES))
+    fill_panels = """async (hosts) => {
+        const jobs = new (await import("/static/job.js")).Job(panel);
+        const job = {id: "a", name: "notes.txt", job: "wordcount", state: "done", seconds: 1, phases: []};
+        jobs.take({...job, download: "/result.txt"});
+        const replicas = [{counter: 1, size: 5, text: "hello"}, null];
+        (await import("/static/quorum.js")).showObject({id: "greeting", hosts, replicas});
+        (await import("/static/consistency.js")).showTrail({job: "abcd", primary: hosts[0], ms: {}});
+        new (await import("/static/logs.js")).Logs().pane(hosts[0]);
+        new (await import("/static/answers.js")).Answers().take({url: "http://localhost"});
+        const { explained, put } = await import("/static/dom.js");
+        put("overlap", ...explained("chunk_size"));
+    }"""
+    page.evaluate(fill_panels, NAMES)
+    names = ["#kinds", "#job-name", "#jobs td:nth-child(-n+2)", ".card h3", ".pane h3", "#overlap dfn"]
+    data = ["#pictures pre", ".replica:first-child .value", "#votes-address", "#join-address"]
+    znodes = [".what > span"]
+    prose = ["#job-state", "#jobs td:nth-child(3)", ".replica:last-child .value", "#leader"]
+
+    assert changed_by_translation(page, [*names, *data, *znodes, *prose]) == prose
