@@ -3,7 +3,7 @@
 import { chapters, showPart } from "./course.js";
 import { download } from "./diagnosis.js";
 import { showDiff } from "./diff.js";
-import { byId } from "./dom.js";
+import { byId, element } from "./dom.js";
 import { Editor } from "./editor.js";
 import { fillFromAddress, showNotice } from "./notices.js";
 import { saveProgress } from "./progress.js";
@@ -30,7 +30,7 @@ choice.append(
 function describeCode() {
   const { exercise, path, original } = shown;
   const state = editor.text === original ? "original" : editor.text === exercise?.text ? "with the change" : "with your edits";
-  byId("file").textContent = `${path} (${state})`;
+  byId("file").replaceChildren(element("span", { translate: "no" }, path), ` (${state})`);
   byId("back").textContent = exercise && editor.text === original ? "Apply the change again" : "Restore the original code";
 }
 

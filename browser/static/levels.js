@@ -169,7 +169,7 @@ function showTexts() {
   if (level.code) {
     byId("code").hidden = false;
     const { caption, line, place, address } = level.code;
-    byId("code-caption").replaceChildren(`${caption} (`, address ? element("a", { href: address }, place) : place, "):");
+    byId("code-caption").replaceChildren(`${caption} (`, address ? element("a", { href: address, translate: "no" }, place) : place, "):");
     byId("code-line").textContent = line;
   }
   showLevels();

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.browser.pages import block_python, submit
-from tests.translation import translate
+from tests.translation import changed_by_translation, translate
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -79,3 +79,37 @@ def test_an_update_keeps_the_translation_of_an_unchanged_text(module, call, sele
     }}"""
     translated, shown = page.evaluate(update_twice)
     assert shown == translated
+
+
+@pytest.mark.parametrize(
+    ("address", "code", "prose"),
+    [
+        (
+            "homework.html?assignment=quorum",
+            ["#chapter-script pre", "#chapter-script a[href^=code]", "#choice", "#file", ".cm-gutters"],
+            "#task-text",
+        ),
+        (
+            "break.html?exercise=no_write_back",
+            [".diff-line > :last-child", ".diff-place > span", "#file > span"],
+            "#task-text",
+        ),
+        ("game.html?level=stale-replica", ["#code-line", "#code-caption a", ".operation"], ".game-goal"),
+        ("models.html#two-variables", [".drawing"], "#ask"),
+        ("code/app/errors.py.html", ["article h1", "article pre"], ".bottom-of-page"),
+        ("docs/tutorial.html", ["article pre"], "article p"),
+    ],
+)
+def test_code_is_not_translated_but_prose_is(address, code, prose, page, site):
+    block_python(page).goto(f"{site}/{address}")
+    assert changed_by_translation(page, [*code, prose]) == [prose]
+
+
+def test_a_failed_test_case_is_not_translated_but_its_labels_are(page, site):
+    block_python(page).goto(f"{site}/homework.html?assignment=quorum")
+    show_case = """async (failure) => {
+        const { failedCase } = await import("./tab/grading.js");
+        document.getElementById("grading").append(...failedCase(failure));
+    }"""
+    page.evaluate(show_case, {"message": "Wrong.", "input": "newest([])", "expected": "None", "got": "False"})
+    assert changed_by_translation(page, ["#grading dd", "#grading dt"]) == ["#grading dt"]
