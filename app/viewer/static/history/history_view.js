@@ -1,7 +1,7 @@
 // This module assembles the history view in the elements of timeline.html: its verdict, its controls and its keys.
 
 /** @import { Chapter, Operation } from "./types.js" */
-import { ICONS, button, byId, clamp, html, outcomeText } from "../shared/dom.js";
+import { ICONS, button, byId, clamp, html, outcomeText, untranslated } from "../shared/dom.js";
 import { KEYS_HELP, handleKey } from "../shared/keyboard_shortcuts.js";
 import { ZOOM_FACTOR } from "../shared/time_window.js";
 import { Chart } from "./chart.js";
@@ -45,7 +45,7 @@ class HistoryView {
   showChapter(chapter) {
     const { keys, verdict } = chapter;
     this.keyMenu.replaceChildren(...(keys.length > 1 ? [new Option("all keys", String(ALL_KEYS))] : []));
-    keys.forEach((key, index) => this.keyMenu.append(new Option(key.name, String(index))));
+    keys.forEach((key, index) => this.keyMenu.append(untranslated(new Option(key.name, String(index)))));
     this.keyMenu.disabled = keys.length < 2;
     this.keyMenu.value = String(firstKey(chapter));
     this.chapterButtons.forEach((each, index) => (each.ariaPressed = String(this.chapters[index] === chapter)));

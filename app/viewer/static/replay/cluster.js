@@ -1,7 +1,7 @@
 // This module draws the cluster at one moment: a card for each lane, and the messages that are on their way.
 
 /** @import { Lane, Message, Part, Scene, State } from "./types.js" */
-import { clamp, html, prefixed, svg } from "../shared/dom.js";
+import { clamp, html, prefixed, svg, untranslated } from "../shared/dom.js";
 import { REST, isUnreachable, stateAt } from "./track.js";
 import * as d3 from "./vendor/d3.js";
 
@@ -242,11 +242,11 @@ function fillCard(card, lane, state) {
   const trouble = isUnreachable(state) ? "unreachable" : "";
   card.className = prefixed(`card ${lane.kind} colour-${state.colour ?? "none"} ${trouble}`);
   card.title = [lane.name, state.host, state.value, state.detail].filter(Boolean).join("\n");
-  const replies = (state.replies ?? []).map(([text, colour]) => html("span", `chip colour-${colour}`, ...numbered(text)));
+  const replies = (state.replies ?? []).map(([text, colour]) => untranslated(html("span", `chip colour-${colour}`, ...numbered(text))));
   card.replaceChildren(
     html("span", "name", ...keepingEnd(lane.name)),
     ...(state.host ? [html("span", "host", ...keepingEnd(state.host))] : []),
-    html("span", "value", ...(state.value ?? "").split("\n").map(valueLine)),
+    untranslated(html("span", "value", ...(state.value ?? "").split("\n").map(valueLine))),
     html("span", "detail", ...(replies.length ? replies : keepingEnd(state.detail ?? ""))),
   );
   if (state.fault) card.append(html("span", state.fault.includes(",") ? "badge long" : "badge", `${faultSign(state)} ${state.fault}`));

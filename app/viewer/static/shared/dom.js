@@ -28,6 +28,16 @@ export function html(tag, classes = "", ...children) {
 }
 
 /**
+ * Keep a browser from translating an element that shows a name or a user's data.
+ * @template {HTMLElement} Shown
+ * @param {Shown} element
+ */
+export function untranslated(element) {
+  element.translate = false;
+  return element;
+}
+
+/**
  * Create an SVG element.
  * @template {keyof SVGElementTagNameMap} Tag
  * @param {Tag} tag

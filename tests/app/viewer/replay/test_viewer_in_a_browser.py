@@ -13,6 +13,7 @@ from tests.app.checker.making import write
 from tests.app.viewer.replay.runs import random_test, recorded
 from tests.app.viewer.replay.traces import PODS, FailedTestBuilder, TraceBuilder, crash_of_a_pod, failed_test
 from tests.chromium import serious_faults
+from tests.translation import changed_by_translation
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -103,6 +104,14 @@ def test_page_opens_at_the_violation_with_the_naive_version_above_the_full(view,
     assert cards(tab, 0).items() >= naive.items()
     assert cards(tab, 1).items() >= full.items()
     assert tab.locator("circle.replay-number").count() == tab.locator(".replay-proof li").count() > 1
+
+
+@pytest.mark.parametrize(
+    ("view", "data"),
+    [("quorum", [".replay-value"]), ("general", [".replay-znode-name", ".replay-data", ".replay-chip"])],
+)
+def test_names_and_values_are_not_translated_but_the_sentence_is(view, data, open_demo):
+    assert changed_by_translation(open_demo(view), [*data, ".replay-sentence"]) == [".replay-sentence"]
 
 
 def test_failure_without_a_witness_opens_at_the_last_write_and_g_returns_there(open_html):
