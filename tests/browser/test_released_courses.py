@@ -8,13 +8,17 @@ import pytest
 
 from browser.build import _course_files, chapters, levels, model_examples, pages, steps
 from tests.commands import ROOT
+from tests.released import distinct
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-COURSES = {folder.parent.name: folder for folder in sorted(ROOT.glob("tests/released/*/course"))}
+COURSES = distinct(
+    sorted(ROOT.glob("tests/released/*/course")),
+    lambda folder: {file.name: file.read_bytes() for file in folder.iterdir()},
+)
 
 
-@pytest.mark.parametrize("course", COURSES.values(), ids=COURSES)
+@pytest.mark.parametrize("course", COURSES, ids=lambda folder: folder.parent.name)
 def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
     course, built_site, tmp_path, monkeypatch, capsys
 ):

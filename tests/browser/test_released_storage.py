@@ -5,24 +5,24 @@ import json
 import pytest
 
 from tests.browser.pages import block_python
-from tests.commands import ROOT
+from tests.released import HERE, RELEASES, distinct
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-# For each release, the parts that are finished now because they lacked only a level that has been merged.
-NEWLY_FINISHED = {
-    "14.0": 3, "15.0": 0, "16.0": 0, "17.0": 0, "17.1": 0, "17.2": 0, "17.3": 0, "17.4": 0, "17.5": 0,
-}  # fmt: skip
+# By release, the parts that are finished now because they lacked only a level that has been merged.
+NEWLY_FINISHED = {"14.0": 3}
 
 
-@pytest.fixture(params=NEWLY_FINISHED)
-def release(request):
-    return request.param
+def sample_of(release):
+    """Return what a release's site has stored and shown, and how many more parts are finished now."""
+    sample = json.loads((HERE / release / "site_storage.json").read_bytes())
+    del sample["commit"]  # it only says where the sample comes from
+    return sample | {"newly_finished": NEWLY_FINISHED.get(release, 0)}
 
 
-@pytest.fixture
-def recorded(release):
-    return json.loads((ROOT / "tests" / "released" / release / "site_storage.json").read_bytes())
+@pytest.fixture(params=distinct(RELEASES[RELEASES.index("14.0") :], sample_of))
+def recorded(request):
+    return sample_of(request.param)
 
 
 @pytest.fixture
@@ -38,10 +38,10 @@ def visit(page, site, recorded):
     return open_address
 
 
-def test_finished_parts_stay_finished(visit, recorded, release):
+def test_finished_parts_stay_finished(visit, recorded):
     done, _, rest = recorded["shown"]["progress"].partition(" ")
     shown = visit("index.html").locator("#progress-text:visible").text_content()
-    assert shown == f"{int(done) + NEWLY_FINISHED[release]} {rest}"
+    assert shown == f"{int(done) + recorded['newly_finished']} {rest}"
 
 
 def test_the_answers_keep_their_scores(visit, recorded):

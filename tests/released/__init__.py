@@ -21,6 +21,17 @@ def recorded(release):
     return json.loads((HERE / release / "store.json").read_text(encoding="utf-8"))
 
 
+def distinct(cases, input_of):
+    """Return the cases without those that repeat an earlier one, so that an identical input is tested once.
+
+    Args:
+        cases: The cases of a test, with the oldest release first.
+        input_of: Returns all that the test reads for a case, including the outcome that it expects.
+    """
+    inputs = [input_of(case) for case in cases]
+    return [case for index, case in enumerate(cases) if inputs[index] not in inputs[:index]]
+
+
 def job_in(program):
     """Return the module name of the job that a program defines, or None if it defines no job."""
     found = _JOB.search(program)

@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from tests.commands import ROOT, python, surroundings
-from tests.released import HERE, RELEASES, recorded
+from tests.released import HERE, RELEASES, distinct, recorded
 
 FILES = [
     (release, name)
@@ -15,17 +15,26 @@ FILES = [
     for name in recorded(release)["programs"]
     if name.startswith("tests/")
 ]
-# The term-project page shows these tests as examples of a failure.
-MEANT_TO_FAIL = {
-    ("15.0", "tests/test_term_project.py"): {"test_counter"},
-    ("16.0", "tests/test_term_project.py"): {"test_counter"},
-    ("17.0", "tests/test_term_project.py"): {"test_counter"},
-    ("17.1", "tests/test_term_project.py"): {"test_counter"},
-    ("17.2", "tests/test_term_project.py"): {"test_cache", "test_counter"},
-    ("17.3", "tests/test_term_project.py"): {"test_cache", "test_counter"},
-    ("17.4", "tests/test_term_project.py"): {"test_cache", "test_counter"},
-    ("17.5", "tests/test_term_project.py"): {"test_cache", "test_counter"},
-}
+# The term-project page shows these tests as examples of a failure, each since the given release.
+MEANT_TO_FAIL = {"tests/test_term_project.py": {"test_counter": "15.0", "test_cache": "17.2"}}
+
+
+def meant_to_fail(release, name):
+    so_far = RELEASES[: RELEASES.index(release) + 1]
+    return {test for test, since in MEANT_TO_FAIL.get(name, {}).items() if since in so_far}
+
+
+def files_for(release, name):
+    """Return the recorded test file and the release's examples that it names, as texts by file name."""
+    program = recorded(release)["programs"][name]
+    files = {"test_recorded.py": program}
+    for example in HERE.glob(f"{release}/examples/*.py.txt"):
+        if example.name.removesuffix(".py.txt") in program:
+            files[example.stem] = example.read_text(encoding="utf-8")
+    return files
+
+
+DISTINCT_FILES = distinct(FILES, lambda case: (files_for(*case), meant_to_fail(*case)))
 
 
 def test_the_tests_of_15_0_are_recorded():
@@ -33,13 +42,12 @@ def test_the_tests_of_15_0_are_recorded():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("release", "name"), FILES)
+@pytest.mark.parametrize(("release", "name"), DISTINCT_FILES)
 def test_an_earlier_releases_tests_keep_their_outcomes(release, name, tmp_path):
     for script in ROOT.glob("demo_*.py"):
         shutil.copy(script, tmp_path)
-    for example in HERE.glob(f"{release}/examples/*.txt"):
-        shutil.copy(example, tmp_path / example.stem)
-    (tmp_path / "test_recorded.py").write_text(recorded(release)["programs"][name], encoding="utf-8")
+    for file, text in files_for(release, name).items():
+        (tmp_path / file).write_text(text, encoding="utf-8")
     options = ("-p", "lab._testing.plugin", "--zookeeper", "simulated", "--junitxml", "report.xml")
     variables = surroundings("PYTEST_ADDOPTS") | {"PYTHONPATH": os.fspath(ROOT)}
 
@@ -48,4 +56,4 @@ def test_an_earlier_releases_tests_keep_their_outcomes(release, name, tmp_path):
     cases = list(ElementTree.parse(tmp_path / "report.xml").iter("testcase"))
     not_passed = {case.get("name") for case in cases if any(part.tag != "properties" for part in case)}
     assert cases, process.stdout
-    assert not_passed == MEANT_TO_FAIL.get((release, name), set()), process.stdout
+    assert not_passed == meant_to_fail(release, name), process.stdout

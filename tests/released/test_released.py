@@ -15,7 +15,7 @@ from tests.commands import python
 from tests.conftest import ROOT
 from tests.homework import complaints
 from tests.proof.simulation.playing import scenes
-from tests.released import RELEASES, bytes_of, job_in, opened, recorded
+from tests.released import RELEASES, bytes_of, distinct, job_in, opened, recorded
 from tests.slow_cases import slow_if
 from tests.unit.jobs.local import run
 
@@ -29,9 +29,30 @@ FEW = ("--operations", "4", "--faults", "none")
 EXTRA_OPTIONS = {("12.0", "demo_tasks.py"): ("--protocol", "full")}
 
 
-def programs(beginning):
+def programs(beginning, needs=lambda release, name: None):
+    """Return (release, name) of each program that differs from the earlier ones in its text or its needs."""
     found = [(release, name) for release in RELEASES for name in recorded(release)["programs"]]
-    return [program for program in found if program[1].startswith(beginning) and program not in GONE]
+    chosen = [program for program in found if program[1].startswith(beginning) and program not in GONE]
+
+    def input_of(program):
+        release, name = program
+        return name, recorded(release)["programs"][name], needs(release, name)
+
+    return distinct(chosen, input_of)
+
+
+def upload_for(release, name):
+    """Return the job, the file's name and data, and the result of the recorded upload for a built-in job."""
+    program = recorded(release)["programs"][name]
+    upload = next(job for job in recorded(release)["jobs"] if job["job"] == job_in(program))
+    return {part: upload[part] for part in ("job", "name", "data", "result")}
+
+
+def options_for(release, name):
+    return (*FEW, *EXTRA_OPTIONS.get((release, name), ()))
+
+
+DEMOS = programs("demo_", options_for)
 
 
 @pytest.fixture(scope="module")
@@ -80,11 +101,11 @@ def test_an_earlier_releases_causal_store_goes_on_where_it_stopped(release, open
     assert opened_stores[release]["causal"] == expected
 
 
-@pytest.mark.parametrize(("release", "name"), programs("jobs/"))
+@pytest.mark.parametrize(("release", "name"), programs("jobs/", upload_for))
 def test_a_copy_of_an_earlier_built_in_job_gives_the_same_result(release, name, tmp_path, monkeypatch):
     """Students begin a job of their own by copying a built-in one."""
     program, own = recorded(release)["programs"][name], f"copied_from_{release.replace('.', '_')}"
-    was = next(job for job in recorded(release)["jobs"] if job["job"] == job_in(program))
+    was = upload_for(release, name)
     (tmp_path / f"{own}_{was['job']}.py").write_text(program, encoding="utf-8")
     (tmp_path / was["name"]).write_bytes(bytes_of(was["data"]))
     monkeypatch.setattr(jobs, "__path__", [*jobs.__path__, str(tmp_path)])
@@ -107,12 +128,12 @@ def test_an_earlier_releases_histories_keep_their_verdicts(release, verdict, sta
 @pytest.fixture(scope="module")
 def played(tmp_path_factory):
     """Run the earlier demos, forked from one process, and return (status, folder) by (release, name)."""
-    folders = {program: tmp_path_factory.mktemp("demo") for program in programs("demo_")}
+    folders = {program: tmp_path_factory.mktemp("demo") for program in DEMOS}
     for (release, name), folder in folders.items():
         folder.joinpath("own").mkdir()
         folder.joinpath(name).write_text(recorded(release)["programs"][name], encoding="utf-8")
     runs = [
-        json.dumps([str(folder), str(folder / name), *FEW, *EXTRA_OPTIONS.get((release, name), ())])
+        json.dumps([str(folder), str(folder / name), *options_for(release, name)])
         for (release, name), folder in folders.items()
     ]
     command = [sys.executable, "-W", "ignore", "-m", "tests.app.demo.simulating"]
@@ -123,7 +144,7 @@ def played(tmp_path_factory):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("release", "name"), programs("demo_"))
+@pytest.mark.parametrize(("release", "name"), DEMOS)
 def test_an_earlier_releases_demo_still_runs(release, name, played):
     status, folder = played[release, name]
     assert status == "0", (folder / "err").read_text(encoding="utf-8")
