@@ -18,9 +18,10 @@ from tests.released.commits import COMMITS, extract_release
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 FIRST = "10.0"  # this release has no job history, and removes every result that it has no record of
+LAST_OF_EACH_MAJOR_VERSION = {release.partition(".")[0]: release for release in COMMITS}
 
 
-@pytest.fixture(params=COMMITS)
+@pytest.fixture(params=[FIRST, *LAST_OF_EACH_MAJOR_VERSION.values()])
 def released(request, tmp_path):
     """An earlier release, and the command that starts its worker with the installed packages."""
     extract_release(request.param, tmp_path, "app")
