@@ -35,7 +35,7 @@ _TOGETHER = {
     "page": ("tests/app/web/page/",),
     # A browser optimises Python's WebAssembly once, which takes several seconds.
     "homework on the site": tuple(
-        f"tests/browser/test_{name}.py" for name in ("site", "workbench", "drafts")
+        f"tests/browser/test_{name}.py" for name in ("site", "workbench", "drafts", "translated")
     ),
     "lab on the site": tuple(
         f"tests/browser/test_{name}.py" for name in ("lab", "serving", "offline", "models")
@@ -66,6 +66,7 @@ _LONGEST = (
     "tests/homework/test_full_marks.py",
     "tests/browser/test_course.py",
     "classroom lesson",
+    "tests/released/test_recorded_tests.py",
     "tests/proof/test_bench.py",
     "classroom",
     "tests/browser/",
@@ -80,6 +81,8 @@ _LONGEST = (
     "tests/docs/",
     "tests/lab/",
     "tests/scripts/",
+    "tests/repository/",
+    "tests/released/",
     "tests/proof/test_chaos.py",
     "replays",
     "tests/proof/simulation/",
