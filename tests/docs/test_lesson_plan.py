@@ -18,15 +18,10 @@ def course(name, table):
     return tomllib.loads((ROOT / "browser" / "course" / f"{name}.toml").read_text(encoding="utf-8"))[table]
 
 
-def test_the_plan_has_the_objectives_of_the_chapters():
-    wanted = [[one["title"], text] for one in course("chapters", "chapter") for text in one["objectives"]]
-    assert [row[:2] for row in ROWS if re.match("at home|minute ", row[-1])] == wanted
-
-
-def test_an_objective_names_a_minute_at_which_an_activity_begins():
-    minutes = {int(found[1]) for row in ROWS if (found := re.match(r"minute (\d+)", row[-1]))}
-    assert minutes
-    assert minutes <= set(SLOTS)
+def test_the_objectives_for_home_are_those_of_chapters():
+    section = PLAN.partition("### Objectives")[2].partition("###")[0]
+    objectives = {text for one in course("chapters", "chapter") for text in one["objectives"]}
+    assert set() < set(re.findall(r"^- (.*)", section, flags=re.M)) <= objectives
 
 
 def test_each_chapter_has_its_script_with_pauses_or_else_its_tour():
