@@ -63,9 +63,7 @@ GROUPS = {
         "page": Command(
             "forward a local port to the web UI on minikube", "lab._commands.kubernetes:page_main"
         ),
-        "undeploy": Command(
-            "remove everything that deploy created", "lab._commands.kubernetes:undeploy_main"
-        ),
+        "undeploy": Command("remove the deployment from minikube", "lab._commands.kubernetes:undeploy_main"),
         "up": Command("start ZooKeeper servers and workers, with the web UI", "lab._commands.up:main"),
         "lab": Command("the same as up --restart", "lab._commands.up:main", ("--restart",)),
     },
