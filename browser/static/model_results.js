@@ -125,7 +125,10 @@ export function modelResults(findings, { onWitness, badge, defines } = {}) {
     else if (sameOrders) text += ` See the order for “${sameOrders}”.`;
     const row = element("li", { "data-model": model, "data-verdict": verdict }, heading, element("p", {}, text));
     if (defines) heading.after(element("p", { class: "model-rule" }, rule));
-    for (const order of sameOrders ? [] : orders) row.append(element("p", { class: "explaining-order" }, sentence(order)));
+    for (const order of sameOrders ? [] : orders) {
+      const [name, ...operations] = sentence(order).split(": ");
+      row.append(element("p", { class: "explaining-order" }, `${name}: `, element("span", { translate: "no" }, operations.join(": "))));
+    }
     if (onWitness && witness.length && !earlier) {
       const button = element("button", { type: "button", class: "quiet", "aria-label": `Highlight these operations: ${title}` }, "Highlight these operations");
       button.onclick = () => onWitness(witness);

@@ -94,7 +94,12 @@ def test_an_update_keeps_the_translation_of_an_unchanged_text(module, call, sele
             [".diff-line > :last-child", ".diff-place > span", "#file > span"],
             "#task-text",
         ),
-        ("game.html?level=stale-replica", ["#code-line", "#code-caption a", ".operation"], ".game-goal"),
+        (
+            "game.html?level=stale-replica",
+            ["#code-line", "#code-caption a", ".operation", ".node .value"],
+            ".game-goal",
+        ),
+        ("index.html", [".script-link a"], ".chapter-list h3"),
         ("models.html#two-variables", [".drawing"], "#ask"),
         ("code/app/errors.py.html", ["article h1", "article pre"], ".bottom-of-page"),
         ("docs/tutorial.html", ["article pre"], "article p"),
@@ -103,6 +108,17 @@ def test_an_update_keeps_the_translation_of_an_unchanged_text(module, call, sele
 def test_code_is_not_translated_but_prose_is(address, code, prose, page, site):
     block_python(page).goto(f"{site}/{address}")
     assert changed_by_translation(page, [*code, prose]) == [prose]
+
+
+def test_an_explaining_order_is_not_translated_but_its_label_is(page, site):
+    block_python(page).goto(f"{site}/judge.html")
+    show_results = """async (output) => {
+        const { findingsInOutput, modelResults } = await import("./tab/model_results.js");
+        document.body.append(modelResults(findingsInOutput(output)));
+    }"""
+    page.evaluate(show_results, "sequential held: one order explains all reads\n    order: Bob:W(x)red")
+    translate(page)
+    assert page.text_content(".explaining-order").startswith("redrO: Bob:W(x)red")
 
 
 def test_a_failed_test_case_is_not_translated_but_its_labels_are(page, site):
