@@ -32,12 +32,13 @@ def test_an_upload_that_was_aborted_is_sent_again_under_another_key(tab):
     assert keys[0] not in keys[1:]
 
 
-def test_an_upload_is_in_doubt_when_a_proxy_has_lost_the_master(tab):
-    """An Ingress responds with 502 also if the master has died after it stored the upload."""
-    tab.page.route("**/upload", lambda route: route.fulfill(status=502, body="<h1>Bad Gateway</h1>"))
+@pytest.mark.parametrize("status", [502, 524])
+def test_an_upload_is_in_doubt_when_a_proxy_has_lost_the_master(tab, status):
+    """A proxy responds with such a status also if the master has died after it stored the upload."""
+    tab.page.route("**/upload", lambda route: route.fulfill(status=status, body="<h1>No response</h1>"))
     tab.send(photo())
 
-    assert tab.says("#said", "502").startswith("In doubt")
+    assert tab.says("#said", f"status {status}").startswith("In doubt")
 
 
 @pytest.fixture
