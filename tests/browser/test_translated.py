@@ -1,10 +1,12 @@
 """These tests check that the course site works after the browser has translated it."""
 
+import ast
 import re
 
 import pytest
 
 from tests.browser.pages import block_python, submit
+from tests.homework.test_answers import rows_of_mistakes
 from tests.translation import changed_by_translation, translate
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -129,3 +131,31 @@ def test_a_failed_test_case_is_not_translated_but_its_labels_are(page, site):
     }"""
     page.evaluate(show_case, {"message": "Wrong.", "input": "newest([])", "expected": "None", "got": "False"})
     assert changed_by_translation(page, ["#grading dd", "#grading dt"]) == ["#grading dt"]
+
+
+def is_python(text):
+    """Return whether Python would write this text. Parsing alone takes "returns [1]" for a subscript."""
+    try:
+        return ast.unparse(ast.parse(text, mode="eval")) == text
+    except SyntaxError:
+        return False
+
+
+def test_a_failed_test_case_is_translated_wherever_it_is_a_sentence(page, site):
+    quick_assignments = ["eventual", "pair", "register", "tasks"]
+    rows = [row for name in quick_assignments for rows in rows_of_mistakes(name).values() for row in rows]
+    texts = sorted({text for row in rows for text in (row.input, row.expected, row.got) if text})
+    block_python(page).goto(f"{site}/homework.html?assignment=quorum")
+    show_cases = """async (texts) => {
+        const { failedCase } = await import("./tab/grading.js");
+        const cases = texts.flatMap((got) => failedCase({ message: "", got }));
+        document.getElementById("grading").append(...cases);
+    }"""
+    page.evaluate(show_cases, texts)
+    before = page.locator("#grading dd").all_text_contents()
+
+    translate(page)
+
+    after = page.locator("#grading dd").all_text_contents()
+    translated = [text for text, old, new in zip(texts, before, after, strict=True) if old != new]
+    assert translated == [text for text in texts if not is_python(text)] != []
