@@ -4,12 +4,20 @@
 import { html, untranslated } from "../shared/dom.js";
 
 /**
+ * Return the parts of a request's result. A browser may translate its words, but not its data or an error's name.
+ * @param {string} result
+ */
+function resultParts(result) {
+  return result.split(/('.*'|\b[A-Z]\w+)/).map((part, index) => (index % 2 ? untranslated(html("span", "", part)) : part));
+}
+
+/**
  * @param {Exchange} exchange
  * @param {Source[]} sources
  */
 export function describeExchange(exchange, sources) {
   const requests = exchange.requests.map(([request, result]) =>
-    html("li", "", html("code", "", request), ...(result ? [untranslated(html("span", "result", `→ ${result}`))] : [])),
+    html("li", "", html("code", "", request), ...(result ? [html("span", "result", "→ ", ...resultParts(result))] : [])),
   );
   const lines = exchange.sources.map((index, depth) => {
     const source = sources[index];

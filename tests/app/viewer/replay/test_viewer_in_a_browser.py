@@ -13,7 +13,7 @@ from tests.app.checker.making import write
 from tests.app.viewer.replay.runs import random_test, recorded
 from tests.app.viewer.replay.traces import PODS, FailedTestBuilder, TraceBuilder, crash_of_a_pod, failed_test
 from tests.chromium import serious_faults
-from tests.translation import changed_by_translation
+from tests.translation import changed_by_translation, translate
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -112,6 +112,32 @@ def test_page_opens_at_the_violation_with_the_naive_version_above_the_full(view,
 )
 def test_names_and_values_are_not_translated_but_the_sentence_is(view, data, open_demo):
     assert changed_by_translation(open_demo(view), [*data, ".replay-sentence"]) == [".replay-sentence"]
+
+
+@pytest.mark.parametrize(
+    ("view", "words"),
+    [
+        ("quorum", {"empty"}),
+        ("primary-backup", {"empty", "nothing", "no new request", "primary", "backup", "epoch 2", "running"}),
+    ],
+)
+def test_the_words_on_a_card_without_a_value_are_translated(view, words, open_demo):
+    tab = open_demo(view)
+    go_to(tab, 0)
+    before = set(tab.locator(".replay-value").all_text_contents())
+    translate(tab)
+    assert before - set(tab.locator(".replay-value").all_text_contents()) == words
+
+
+def test_the_result_of_a_request_is_translated_but_its_data_is_not(open_html):
+    builder = TraceBuilder()
+    builder.invoke("read")
+    builder.reply(builder.send("get", 1), data="blue")
+    tab = open_html(page("read", [], builder.trace()))
+    go_to(tab, 2)
+    tab.keyboard.press("d")
+    translate(tab)
+    assert "→ ko, 'blue'" in tab.inner_text(".replay-details")
 
 
 def test_failure_without_a_witness_opens_at_the_last_write_and_g_returns_there(open_html):
