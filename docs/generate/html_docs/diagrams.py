@@ -40,7 +40,7 @@ _RENDER = """async ([text, theme]) => {
 
 def as_text(diagram: str, description: str, home: str) -> str:
     """Return the source of a diagram as HTML, for a build without a browser."""
-    return f'<div class="highlight" translate="no"><pre>{html.escape(diagram)}</pre></div>'
+    return f'<div class="highlight"><pre>{html.escape(diagram)}</pre></div>'
 
 
 @contextmanager

@@ -1,7 +1,7 @@
 // This module draws the cluster at one moment: a card for each lane, and the messages that are on their way.
 
 /** @import { Lane, Message, Part, Scene, State } from "./types.js" */
-import { clamp, html, prefixed, svg, untranslated } from "../shared/dom.js";
+import { clamp, html, prefixed, svg } from "../shared/dom.js";
 import { REST, isUnreachable, stateAt } from "./track.js";
 import * as d3 from "./vendor/d3.js";
 
@@ -13,8 +13,6 @@ const MOST_LABELS = 5;
 const MOST_LINKS = 15;
 /** @type {Record<string, string>} */
 const FAULT_SIGNS = { crashed: "✕", gone: "✕", slow: "…" };
-// The replay's own words on a card. A browser may translate them, unlike a user's values.
-const OWN_WORDS = /^(empty|nothing|absent|exists|not seen|data lost|running|primary|backup|no (value|copy|role|epoch|new request)|epoch \d+|holds back .+)( #\d+)?$/;
 
 /** @typedef {{x: number, y: number}} Point */
 
@@ -236,14 +234,6 @@ function keepingEnd(text) {
 }
 
 /**
- * Keep a browser from translating a new part of a card, unless it shows the replay's own words.
- * @param {HTMLElement} element
- */
-function untranslatedIfValue(element) {
-  return OWN_WORDS.test(element.textContent ?? "") ? element : untranslated(element);
-}
-
-/**
  * @param {HTMLElement} card
  * @param {Lane} lane
  * @param {State} state
@@ -252,11 +242,11 @@ function fillCard(card, lane, state) {
   const trouble = isUnreachable(state) ? "unreachable" : "";
   card.className = prefixed(`card ${lane.kind} colour-${state.colour ?? "none"} ${trouble}`);
   card.title = [lane.name, state.host, state.value, state.detail].filter(Boolean).join("\n");
-  const replies = (state.replies ?? []).map(([text, colour]) => untranslatedIfValue(html("span", `chip colour-${colour}`, ...numbered(text))));
+  const replies = (state.replies ?? []).map(([text, colour]) => html("span", `chip colour-${colour}`, ...numbered(text)));
   card.replaceChildren(
     html("span", "name", ...keepingEnd(lane.name)),
     ...(state.host ? [html("span", "host", ...keepingEnd(state.host))] : []),
-    untranslatedIfValue(html("span", "value", ...(state.value ?? "").split("\n").map(valueLine))),
+    html("span", "value", ...(state.value ?? "").split("\n").map(valueLine)),
     html("span", "detail", ...(replies.length ? replies : keepingEnd(state.detail ?? ""))),
   );
   if (state.fault) card.append(html("span", state.fault.includes(",") ? "badge long" : "badge", `${faultSign(state)} ${state.fault}`));

@@ -106,27 +106,14 @@ def test_page_opens_at_the_violation_with_the_naive_version_above_the_full(view,
     assert tab.locator("circle.replay-number").count() == tab.locator(".replay-proof li").count() > 1
 
 
-@pytest.mark.parametrize(
-    ("view", "data"),
-    [("quorum", [".replay-value"]), ("general", [".replay-znode-name", ".replay-data", ".replay-chip"])],
-)
-def test_names_and_values_are_not_translated_but_the_sentence_is(view, data, open_demo):
-    assert changed_by_translation(open_demo(view), [*data, ".replay-sentence"]) == [".replay-sentence"]
+def test_the_znodes_of_the_tree_are_not_translated_but_the_sentence_is(open_demo):
+    parts = [".replay-znode-name", ".replay-data", ".replay-sentence"]
+    assert changed_by_translation(open_demo("general"), parts) == [".replay-sentence"]
 
 
-@pytest.mark.parametrize(
-    ("view", "words"),
-    [
-        ("quorum", {"empty"}),
-        ("primary-backup", {"empty", "nothing", "no new request", "primary", "backup", "epoch 2", "running"}),
-    ],
-)
-def test_the_words_on_a_card_without_a_value_are_translated(view, words, open_demo):
-    tab = open_demo(view)
-    go_to(tab, 0)
-    before = set(tab.locator(".replay-value").all_text_contents())
-    translate(tab)
-    assert before - set(tab.locator(".replay-value").all_text_contents()) == words
+@pytest.mark.parametrize(("view", "card"), [("primary-backup", ".replay-value"), ("general", ".replay-chip")])
+def test_a_card_is_translated_because_it_may_hold_words_such_as_no_new_request(view, card, open_demo):
+    assert changed_by_translation(open_demo(view), [card]) == [card]
 
 
 def test_the_result_of_a_request_is_translated_but_its_data_is_not(open_html):
