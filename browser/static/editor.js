@@ -25,9 +25,11 @@ export class Editor {
       this.solutions.includes(/^(?:def|class) (\w+)/.exec(state.doc.lineAt(from).text)?.[1]) ? "hidden: you write this in Write" : "…";
     const folding = codeFolding({ preparePlaceholder, placeholderDOM: foldedText });
     const looks = [syntaxHighlighting(classHighlighter), folding]; // workbench.css has the colours
-    this.extensions = [basicSetup, python(), indentUnit.of("    "), EditorView.lineWrapping, looks, heard, named];
+    const completions = EditorView.updateListener.of(({ view }) => view.dom.querySelector(".cm-tooltip-autocomplete")?.setAttribute("translate", "no"));
+    this.extensions = [basicSetup, python(), indentUnit.of("    "), EditorView.lineWrapping, looks, heard, named, completions];
     this.view = new EditorView({ parent, extensions: this.extensions });
     this.view.scrollDOM.tabIndex = 0; // whoever has but a keyboard scrolls, too
+    this.view.scrollDOM.translate = false;
   }
 
   get text() {

@@ -112,6 +112,20 @@ def test_code_is_not_translated_but_prose_is(address, code, prose, page, site):
     assert changed_by_translation(page, [*code, prose]) == [prose]
 
 
+def test_the_editors_search_panel_is_translated(page, site):
+    block_python(page).goto(f"{site}/homework.html?assignment=quorum")
+    page.locator(".cm-content").press("ControlOrMeta+f")
+    assert changed_by_translation(page, [".cm-search"]) == [".cm-search"]
+
+
+def test_the_editors_completions_are_not_translated(page, site):
+    block_python(page).goto(f"{site}/homework.html?assignment=quorum")
+    translate(page)
+    page.locator(".cm-content").fill("")
+    page.keyboard.type("isinstanc")
+    assert page.locator(".cm-completionLabel").first.text_content() == "isinstance"
+
+
 def test_an_explaining_order_is_not_translated_but_its_label_is(page, site):
     block_python(page).goto(f"{site}/judge.html")
     show_results = """async (output) => {
@@ -134,11 +148,12 @@ def test_a_failed_test_case_is_not_translated_but_its_labels_are(page, site):
 
 
 def is_python(text):
-    """Return whether Python would write this text. Parsing alone takes "returns [1]" for a subscript."""
+    """Return whether a text is a Python call or value. "returns" and "returns [1]" parse, but are neither."""
     try:
-        return ast.unparse(ast.parse(text, mode="eval")) == text
+        expression = ast.parse(text, mode="eval").body
     except SyntaxError:
         return False
+    return not isinstance(expression, ast.Name | ast.Subscript)
 
 
 def test_a_failed_test_case_is_translated_wherever_it_is_a_sentence(page, site):
