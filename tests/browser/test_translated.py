@@ -114,16 +114,17 @@ def test_code_is_not_translated_but_prose_is(address, code, prose, page, site):
 
 def test_the_editors_search_panel_is_translated(page, site):
     block_python(page).goto(f"{site}/homework.html?assignment=quorum")
-    page.locator(".cm-content").press("ControlOrMeta+f")
+    page.locator(".cm-content", has_text="def ").press("ControlOrMeta+f")
     assert changed_by_translation(page, [".cm-search"]) == [".cm-search"]
 
 
 def test_the_editors_completions_are_not_translated(page, site):
     block_python(page).goto(f"{site}/homework.html?assignment=quorum")
     translate(page)
-    page.locator(".cm-content").fill("")
+    page.locator(".cm-content", has_text="def ").fill("")
     page.keyboard.type("isinstanc")
-    assert page.locator(".cm-completionLabel").first.text_content() == "isinstance"
+    page.locator(".cm-completionLabel").first.wait_for()
+    assert "isinstance" in page.locator(".cm-completionLabel").all_text_contents()
 
 
 def test_an_explaining_order_is_not_translated_but_its_label_is(page, site):
