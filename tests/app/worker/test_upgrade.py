@@ -70,6 +70,7 @@ class Story:
 def test_jobs_survive_a_rolling_downgrade_and_upgrade(released, cluster):
     release, command = released
     lines = [line.split(" -- ")[1] for line in lines_of("CHANGELOG.md") if "/shared/kept" in line]
+    protect, restore, remove = lines
 
     def on_the_volume(line):
         words = line.replace("/shared", str(cluster.workers.shared_dir)).split()
@@ -80,7 +81,7 @@ def test_jobs_survive_a_rolling_downgrade_and_upgrade(released, cluster):
         story.upload()
     story.ends_well()
     if release == FIRST:
-        on_the_volume(lines[0])
+        on_the_volume(protect)
     story.upload()
     story.ends_well()
 
@@ -92,6 +93,7 @@ def test_jobs_survive_a_rolling_downgrade_and_upgrade(released, cluster):
     story.leave_unfinished()
     story.replace(WORKER)
     if release == FIRST:
-        for line in lines[1:]:
-            on_the_volume(line)
+        on_the_volume(restore)
+        story.ends_well()  # a job that is still running would add a link while the folder is removed
+        on_the_volume(remove)
     story.ends_well()
