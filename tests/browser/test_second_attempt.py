@@ -117,3 +117,29 @@ def test_a_game_stays_open_at_a_new_grade(graded):
     grade(graded)
     assert graded.locator("#attack-game").is_visible()
     assert is_in_window(graded, "#score")
+
+
+def play_to_the_end(page):
+    """Make the counterexample's moves, and return the line that says how the run has ended."""
+    while (label := page.locator("#next-move").text_content()) != "Next move":
+        page.locator("#next-move").click()
+        page.wait_for_function(
+            "(label) => document.getElementById('next-move').textContent !== label", arg=label
+        )
+    return page.locator("#attack .game-status")
+
+
+def test_an_old_counterexample_says_whose_code_it_shows(graded):
+    play_counterexample(graded, "publish")
+    status = play_to_the_end(graded)
+    assert status.text_content().startswith("Your code breaks")
+    replace_code(graded, eventual_answers.RIGHT)
+    assert status.text_content().startswith("Your earlier code breaks")
+    replace_code(graded, BOTH_WRONG)
+    assert status.text_content().startswith("Your code breaks")
+    replace_code(graded, eventual_answers.RIGHT)
+    grade(graded)
+    assert status.text_content().startswith("Your earlier code breaks")
+    graded.locator("#attack-reload").click()
+    graded.locator("#attack[data-state=ready]").wait_for()
+    assert "breaks" not in status.text_content()

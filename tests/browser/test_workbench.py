@@ -353,8 +353,9 @@ def test_attack_waits_for_a_student_who_thinks_and_still_stops_an_endless_loop(p
     play(page, "Set shape")
     while page.locator("#attack-game").get_attribute("data-status") == "playing":
         play(page, "to ZooKeeper")
-    assert "has kept the guarantee" in page.locator("#attack .game-status").text_content()
+    assert "Your code has kept the guarantee" in page.locator("#attack .game-status").text_content()
     replace_code(page, f"{eventual_answers.RIGHT}\ndef publish(*_, **__):\n    while True: pass\n")
+    assert "Your earlier code has kept" in page.locator("#attack .game-status").text_content()
     page.locator("#attack-reload").click()
     settled(page)
     assert "steps, at eventual.py line" in page.locator("#attack .game-status").text_content()
