@@ -117,3 +117,29 @@ def test_the_quorums_may_have_other_sizes(sizes, tmp_path):
     process = run_edited(HARD, "= 5, 3, 3", f"= {sizes}", tmp_path, "-k", "exactly_their_quorums")
 
     assert process.returncode == 0, process.stdout
+
+
+def run_with_a_lock(error_handler, tmp_path, selection):
+    """Run tests of the easy script, whose master holds a lock during its update."""
+    first_line = "    def master_push_update(self, change: Config) -> None:\n"
+    with_a_lock = f"""{first_line}        try:
+            with self.zk.Lock("/config_lock"):
+                self.update(change)
+        except SessionExpiredError:
+            {error_handler}
+
+    def update(self, change):
+"""
+    return run_edited(EASY, first_line, with_a_lock, tmp_path, "-k", selection, "-rs")
+
+
+def test_a_master_may_hold_a_lock(tmp_path):
+    process = run_with_a_lock("raise", tmp_path, "any_step_of_a_master or request_is_lost")
+
+    assert (process.returncode, "a master with a lock" in process.stdout) == (0, True), process.stdout
+
+
+def test_a_master_with_a_lock_must_not_hide_a_lost_update(tmp_path):
+    process = run_with_a_lock("return", tmp_path, "request_is_lost")
+
+    assert (process.returncode, "must not be lost" in process.stdout) == (1, True), process.stdout
