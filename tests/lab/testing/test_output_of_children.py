@@ -62,6 +62,12 @@ def test_a_report_keeps_the_output_under_xdist(tmp_path, hosts):
     assert "answer 42" in failures["test_child_fails"]
 
 
+@pytest.mark.parametrize("shown", ["no", "log"])
+def test_show_capture_can_hide_the_output_of_a_child(tmp_path, hosts, shown):
+    failures = run_cases(tmp_path, hosts, f"--show-capture={shown}", "-k", "child_fails")
+    assert "answer 42" not in failures["test_child_fails"]
+
+
 def test_a_report_has_only_the_end_of_a_long_output(failures):
     assert "line 4" in failures["test_long_output"]
     assert "line 2" not in failures["test_long_output"]
