@@ -147,6 +147,20 @@ def test_a_failed_pull_is_not_reported_as_a_missing_image(here, monkeypatch, sta
         docker_backend.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
 
 
+def test_an_engine_that_ends_during_a_pull_is_reported_with_a_remedy(here, monkeypatch):
+    def end_after_one_chunk(engine):
+        engine.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n")
+
+    monkeypatch.setattr(Engine, "pulled", False)
+    monkeypatch.setattr(Engine, "do_POST", end_after_one_chunk)
+
+    with (
+        closing(docker_backend.connect()) as engine,
+        pytest.raises(UnavailableError, match="did not finish; `docker pull zookeeper`"),
+    ):
+        docker_backend.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
+
+
 def test_docker_error_is_shortened_when_java_works(monkeypatch):
     why = 'cannot pull zookeeper:3.9: Get "https://registry/v2/": no such host'
     java = Ensemble("java", "Java processes", [], lambda: None)
