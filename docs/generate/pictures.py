@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping
 from app._old_names import OldNames
 from app._project.folders import TOP
 from app.jobs.pictures.metadata import PRESERVED_METADATA
-from tests.app.jobs.every_tiff import Ending, Kind, endings, every_kind
+from tests.app.jobs.every_tiff import Kind, TiffOutcome, every_kind, outcomes_of
 
 PAGE = TOP / "docs" / "reference" / "job-formats.md"
 
@@ -41,7 +41,7 @@ def metadata_table() -> dict[str, list[str]]:
     return {"kept": rows}
 
 
-def tiff_tables(found: Mapping[Kind, Ending]) -> dict[str, list[str]]:
+def tiff_tables(found: Mapping[Kind, TiffOutcome]) -> dict[str, list[str]]:
     """Return the counts and the tables of accepted and refused TIFFs, given the outcome for each kind."""
     totals = Counter(outcome.said for outcome in found.values())
     counts = ", ".join(
@@ -77,7 +77,7 @@ def _missing(kinds: Iterable[Kind], taken: Iterable[Kind]) -> dict[str, set[str]
 
 def main() -> int:
     """Update the page. Return 1 if any TIFF gave a wrong result or was reported as damaged, else 0."""
-    found = endings(every_kind())
+    found = outcomes_of(every_kind())
     tables = metadata_table() | tiff_tables(found)
     print(*tables["counts"])
     PAGE.write_text(regenerated(PAGE.read_text(encoding="utf-8"), tables), encoding="utf-8")

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.app.consistency.pair_cast import Cast
+from tests.app.consistency.pair_participants import PairParticipants
 
 
 @pytest.fixture
-def cast(place, tmp_path):
+def participants(place, tmp_path):
     """Return a factory for the participants of a primary-backup test."""
-    return Cast(place, tmp_path)
+    return PairParticipants(place, tmp_path)

@@ -4,12 +4,14 @@ import re
 
 import pytest
 
-from tests.app.demo.playing import Played, all_held
+from tests.app.demo.playing import FinishedDemo, all_held
 from tests.commands import ROOT, python
 from tests.inconclusive import InconclusiveRunError
 
-VIOLATED = Played("medium", 1, "the write is in doubt\nVERDICT violated: a write was lost\n", "", [], 1.0)
-INCONCLUSIVE = Played("medium", 4, "VERDICT in doubt: too few operations succeeded\n", "", [], 1.0)
+VIOLATED = FinishedDemo(
+    "medium", 1, "the write is in doubt\nVERDICT violated: a write was lost\n", "", [], 1.0
+)
+INCONCLUSIVE = FinishedDemo("medium", 4, "VERDICT in doubt: too few operations succeeded\n", "", [], 1.0)
 
 # Each of these tests fails at its first attempt only.
 FLAKY_TESTS = """

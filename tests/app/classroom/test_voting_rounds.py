@@ -16,8 +16,8 @@ from app.web.error_responses import BadRequest
 VOTER = "a" * 16
 
 
-def chronicle_with(**kept):
-    """Return a fake chronicle that has these stored entries."""
+def event_log_with(**kept):
+    """Return a fake event log that has these stored entries."""
     return SimpleNamespace(kept=kept, save=lambda **_: None, settle=lambda: True)
 
 
@@ -27,56 +27,56 @@ def position():
 
 
 @pytest.fixture
-def ballots(position):
-    return Voting(chronicle_with(), lambda: position, lambda: None)
+def voting(position):
+    return Voting(event_log_with(), lambda: position, lambda: None)
 
 
-def test_a_vote_for_an_earlier_visit_to_the_same_step_is_refused(ballots, position):
-    token = ballots.asked["token"]
+def test_a_vote_for_an_earlier_visit_to_the_same_step_is_refused(voting, position):
+    token = voting.asked["token"]
     for position["step"] in (1, 0):
-        ballots.lesson_moved()
+        voting.lesson_moved()
     with pytest.raises(BadRequest):
-        ballots.vote("0.1", VOTER, "2", token)
-    assert ballots.view["chosen"] == 0
+        voting.vote("0.1", VOTER, "2", token)
+    assert voting.view["chosen"] == 0
 
 
-def test_a_delayed_request_does_not_replace_a_later_choice(ballots):
-    ballots.vote("0.1", VOTER, "1", sequence="8")
-    assert ballots.vote("0.1", VOTER, "2", sequence="7")["answer"] == 1
+def test_a_delayed_request_does_not_replace_a_later_choice(voting):
+    voting.vote("0.1", VOTER, "1", sequence="8")
+    assert voting.vote("0.1", VOTER, "2", sequence="7")["answer"] == 1
 
 
 @pytest.mark.parametrize("sequence", ["-1", "1.5", "x", "9" * 17])
-def test_an_invalid_sequence_is_refused(ballots, sequence):
+def test_an_invalid_sequence_is_refused(voting, sequence):
     with pytest.raises(BadRequest):
-        ballots.vote("0.1", VOTER, "1", sequence=sequence)
+        voting.vote("0.1", VOTER, "1", sequence=sequence)
 
 
 def test_counts_that_were_never_shown_do_not_appear_in_the_next_round():
     assert not Ballot().with_vote(VOTER, 1).again().first
 
 
-def test_phones_learn_the_right_answer_only_with_the_explanation(ballots, position):
+def test_phones_learn_the_right_answer_only_with_the_explanation(voting, position):
     position["clicks"] = len(LESSON[0]["do"])
-    assert ballots.asked["right"] is None
+    assert voting.asked["right"] is None
     position["clicks"] += 1
-    assert len(LESSON[0]["answers"][ballots.asked["right"]]) == 1
+    assert len(LESSON[0]["answers"][voting.asked["right"]]) == 1
 
 
 def test_a_ballot_stored_by_release_12_0_keeps_its_votes(position):
     stored = {"step": 0, "round": 2, "votes": {VOTER: 3}, "shown": False, "first": [1, 0, 0, 0]}
-    ballots = Voting(chronicle_with(ballot=stored), lambda: position, lambda: None)
-    ballots.vote("0.2", "b" * 16, "3")
-    ballots.advance("show")
-    assert ballots.view == {"round": 2, "chosen": 2, "counts": [0, 0, 0, 2], "first": [1, 0, 0, 0]}
+    voting = Voting(event_log_with(ballot=stored), lambda: position, lambda: None)
+    voting.vote("0.2", "b" * 16, "3")
+    voting.advance("show")
+    assert voting.view == {"round": 2, "chosen": 2, "counts": [0, 0, 0, 2], "first": [1, 0, 0, 0]}
 
 
 @pytest.mark.parametrize("damage", [{"step": len(LESSON)}, {"step": -1}, {"step": "1"}, {"clicks": 99}])
 def test_a_stored_position_that_this_lesson_lacks_restarts_the_lesson(position, damage):
-    chronicle = chronicle_with(lesson=position | damage, ballot={"step": len(LESSON), "shown": True})
-    lesson = Lesson(chronicle, lambda: None)
+    event_log = event_log_with(lesson=position | damage, ballot={"step": len(LESSON), "shown": True})
+    lesson = Lesson(event_log, lambda: None)
     lesson.close()
     assert (lesson.view["step"], lesson.view["clicks"]) == (0, 0)
-    assert Voting(chronicle, lambda: lesson.view, lambda: None).view["counts"] is None
+    assert Voting(event_log, lambda: lesson.view, lambda: None).view["counts"] is None
 
 
 def test_only_one_demo_runs_at_a_time(position):

@@ -21,7 +21,7 @@ SEATS = ("a~1~0000000001", "b~2~0000000002", "c~3~0000000003")
 GONE = "gone~0~0000000000"
 
 
-def lines():
+def all_seat_queues():
     """Yield every queue of up to three seats.
 
     The primary and the backup are each any seat, a departed one or none. The second seat is ready or not.
@@ -33,7 +33,7 @@ def lines():
                 yield ElectionSnapshot(seats, Epoch(7, "p", primary, "q", backup, 3), ready)
 
 
-EVERY_LINE = list(lines())
+EVERY_LINE = list(all_seat_queues())
 EVERY_CASE = [(mine, line) for line in EVERY_LINE for mine in (None, GONE, *SEATS)]
 
 
@@ -105,7 +105,7 @@ def test_any_start_converges_to_a_primary_and_a_backup(length):
         assert steps == [Step.LEAD, Step.BACK_UP, Step.STAND_BY][:length]
 
 
-class Cast:
+class ElectionModel:
     """A model in which workers join one at a time and follow the rules until nothing changes.
 
     A worker that doesn't name its machine runs release 11.0 or earlier, and ignores the others' machines.
@@ -159,15 +159,15 @@ class Cast:
 @pytest.mark.parametrize("order", [tuple, reversed])
 def test_primary_and_backup_are_on_different_machines_if_possible(order):
     for machines in product(("m1", "m2", ""), repeat=5):
-        cast = Cast()
+        model = ElectionModel()
         for machine in machines:
-            cast.sit_down(machine)
-            cast.settle(order)
-            first, *others = cast.seats
-            assert (cast.epoch.primary_seat, cast.epoch.backup_seat) == (first, (*others, None)[0])
-        assert cast.swaps <= 1
+            model.sit_down(machine)
+            model.settle(order)
+            first, *others = model.seats
+            assert (model.epoch.primary_seat, model.epoch.backup_seat) == (first, (*others, None)[0])
+        assert model.swaps <= 1
         if "" not in machines and len(set(machines)) == 2:
-            assert machine_of(cast.epoch.primary_seat) != machine_of(cast.epoch.backup_seat)
+            assert machine_of(model.epoch.primary_seat) != machine_of(model.epoch.backup_seat)
 
 
 def test_seats_sort_by_sequence_number_and_name_their_holder():

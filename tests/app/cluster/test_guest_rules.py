@@ -99,7 +99,7 @@ def test_hosts_that_are_gone_count_as_down():
     assert max_replicas_down(History.of(faults)) == 2
 
 
-class Stone:
+class NoOpBody:
     """A participant's body whose methods do nothing."""
 
     hosts, connected, session, roles = "", True, None, ()
@@ -108,7 +108,7 @@ class Stone:
         return lambda *args: None
 
 
-def at_most(number, of):
+def allowed_faults(number, of):
     return AllowedFaults(PARTICIPANT_FAULTS, len(of), number, (0.001, 0.002), (0.001, 0.01))
 
 
@@ -116,30 +116,38 @@ def at_most(number, of):
 @pytest.mark.usefixtures("ensemble")
 def test_the_nemesis_skips_lost_participants_and_counts_them_as_down():
     recorder = Recorder()
-    cast = [Participant(name, Stone(), recorder, print) for name in "abc"]
-    cast[0].lost()
+    participants = [Participant(name, NoOpBody(), recorder, print) for name in "abc"]
+    participants[0].lost()
     most = 0
     turns = NemesisSchedule(1, time.monotonic())
-    with nemesis(cast, at_most(2, of=cast), None, random.Random(1), recorder, InjectionPoints(), turns):
+    with nemesis(
+        participants,
+        allowed_faults(2, of=participants),
+        None,
+        random.Random(1),
+        recorder,
+        InjectionPoints(),
+        turns,
+    ):
         for _ in range(200):
             eventlet.sleep(0.001)
-            most = max(most, sum(participant.state != "up" for participant in cast))
+            most = max(most, sum(participant.state != "up" for participant in participants))
     assert most == 2
-    assert [participant.state for participant in cast] == ["gone", "up", "up"]
+    assert [participant.state for participant in participants] == ["gone", "up", "up"]
     assert {fault.value for fault in recorder.history().faults if fault.op != "gone"} == {"b", "c"}
 
 
 def test_a_failed_heal_does_not_hide_the_original_exception():
     """Otherwise a run that has lost ZooKeeper would wait for it again, and Ctrl-C would be ignored."""
 
-    class Broken(Stone):
+    class UnreachableBody(NoOpBody):
         def heal(self):
             raise Unreachable("nobody answers")
 
-    broken = Participant("a", Broken(), Recorder(), print)
+    broken = Participant("a", UnreachableBody(), Recorder(), print)
 
     def interrupted_load():
-        powers, turns = at_most(0, of=[broken]), NemesisSchedule(1, time.monotonic())
+        powers, turns = allowed_faults(0, of=[broken]), NemesisSchedule(1, time.monotonic())
         with nemesis([broken], powers, None, random.Random(1), Recorder(), InjectionPoints(), turns):
             broken.cut()
             raise KeyboardInterrupt

@@ -36,7 +36,7 @@ pytestmark = [pytest.mark.servers("any"), pytest.mark.usefixtures("no_trouble")]
 
 
 @dataclass
-class Inn:
+class HostWorker:
     """A worker's main session and its guests. Neither it nor a demo's own session uses a chroot."""
 
     hosts: str
@@ -54,11 +54,11 @@ class Inn:
         client = zk.connect(self.hosts, chroot=run.chroot, session_timeout_s=STEADY_SESSION_S, deadline_s=30)
         if prepared:
             create_election_znodes(client, zk.Deadline(20))
-        cast = ParticipatingPods(client, (self.name,))
+        participating = ParticipatingPods(client, (self.name,))
         try:
-            yield Running(self, run, own, client, cast)
+            yield InvitingDemo(self, run, own, client, participating)
         finally:
-            cast.close()
+            participating.close()
             run.close()
             zk.disconnect(client)
             zk.disconnect(own)
@@ -69,24 +69,24 @@ class Inn:
 
 
 @dataclass
-class Running:
+class InvitingDemo:
     """A demo run with its sessions and the pods that it has started."""
 
-    inn: Inn
+    worker: HostWorker
     run: RunRoot
     own: Any
     client: Any
-    cast: ParticipatingPods
+    participating: ParticipatingPods
     pods: list[RemoteActor] = field(default_factory=list)
 
     @property
     def pod_client(self):
-        return self.cast.pod_client(self.inn.name)
+        return self.participating.pod_client(self.worker.name)
 
     def pod(self, part, heard=lambda entry, at_ns: None):
         """Wait for the worker to join, start this role on it, and return the pod."""
-        self.cast.open()
-        pod = RemoteActor(self.pod_client, self.inn.hosts, self.run.chroot, part, heard, lambda: None)
+        self.participating.open()
+        pod = RemoteActor(self.pod_client, self.worker.hosts, self.run.chroot, part, heard, lambda: None)
         pod.start()
         self.pods.append(pod)
         return pod
@@ -94,80 +94,80 @@ class Running:
     def here(self):
         """Return whether the worker is registered as present in this run."""
         return (
-            zk.wait(self.client.exists_async(paths.guest_report(self.inn.name)), zk.Deadline(STEP_S))
+            zk.wait(self.client.exists_async(paths.guest_report(self.worker.name)), zk.Deadline(STEP_S))
             is not None
         )
 
 
 @pytest.fixture
-def inn(ensemble, place, tmp_path):
+def worker(ensemble, place, tmp_path):
     """Yield a worker that accepts invitations from demo runs."""
     name = f"inn-{place.chroot[-8:]}"
     with visit(ensemble.hosts) as client:
         guests = Guests(client, name, ensemble.hosts, tmp_path / "guests")
         guests.start()
-        yield Inn(ensemble.hosts, tmp_path / "guests", name, client, guests)
+        yield HostWorker(ensemble.hosts, tmp_path / "guests", name, client, guests)
         guests.stop()
 
 
 @pytest.fixture
-def running(inn):
+def demo(worker):
     """Yield a run that has invited the worker, and close its pods afterwards."""
-    with inn.run() as running:
-        yield running
-        for pod in running.pods:
+    with worker.run() as demo:
+        yield demo
+        for pod in demo.pods:
             pod.close()
 
 
-def test_invited_worker_hosts_a_config_replica_and_reports_in_order(inn, running):
+def test_invited_worker_hosts_a_config_replica_and_reports_in_order(worker, demo):
     seen = []
-    publish(running.client, INITIAL)
-    pod = running.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.mzxid))
+    publish(demo.client, INITIAL)
+    pod = demo.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.mzxid))
     for size in range(2, 60):
-        last = publish(running.client, {"chunk_size": size}).mzxid
+        last = publish(demo.client, {"chunk_size": size}).mzxid
     eventually(lambda: pod.roles[0].copy.mzxid == last, what="the copy has converged")
     eventually(lambda: seen and seen[-1] == last)
     assert seen == sorted(set(seen))
     assert pod.roles[0].copy.value == {"chunk_size": 59}
     pod.close()
-    eventually(lambda: inn.disks() == [] and not inn.guests._guests, what="it has left")
+    eventually(lambda: worker.disks() == [] and not worker.guests._guests, what="it has left")
 
 
-def test_demo_fetches_the_log_entries_that_it_missed(inn, running, monkeypatch):
+def test_demo_fetches_the_log_entries_that_it_missed(worker, demo, monkeypatch):
     monkeypatch.setattr(module, "_TAIL", 1)
     seen = []
-    running.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.value["chunk_size"]))
+    demo.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.value["chunk_size"]))
     for size in range(1, 41):
-        publish(running.client, {"chunk_size": size})
+        publish(demo.client, {"chunk_size": size})
     eventually(lambda: seen and seen[-1] == 40)
-    (guest,) = inn.guests._guests.values()
+    (guest,) = worker.guests._guests.values()
     assert seen == [entry.value["chunk_size"] for entry in guest._role.log if entry.value]
 
 
-def test_cut_ends_the_guests_session_but_not_the_workers(inn, running):
-    pod = running.pod(RoleAssignment(kind="host", index=3, session_timeout_s=SESSION_S))
+def test_cut_ends_the_guests_session_but_not_the_workers(worker, demo):
+    pod = demo.pod(RoleAssignment(kind="host", index=3, session_timeout_s=SESSION_S))
     served = paths.host(3)
-    eventually(lambda: zk.get(running.client, served, zk.Deadline(STEP_S)), what="it is served")
-    main, second = zk.session_id(inn.client), pod.session
+    eventually(lambda: zk.get(demo.client, served, zk.Deadline(STEP_S)), what="it is served")
+    main, second = zk.session_id(worker.client), pod.session
     assert main != second
     pod.cut()
-    eventually(lambda: zk.get(running.client, served, zk.Deadline(STEP_S)) is None, what="it is offline")
-    assert zk.session_id(inn.client) == main
-    assert inn.client.connected
+    eventually(lambda: zk.get(demo.client, served, zk.Deadline(STEP_S)) is None, what="it is offline")
+    assert zk.session_id(worker.client) == main
+    assert worker.client.connected
     pod.heal()
-    eventually(lambda: zk.get(running.client, served, zk.Deadline(STEP_S)), what="it is served again")
+    eventually(lambda: zk.get(demo.client, served, zk.Deadline(STEP_S)), what="it is served again")
     eventually(lambda: pod.session not in (None, second), what="with another session")
-    assert zk.session_id(inn.client) == main
+    assert zk.session_id(worker.client) == main
 
 
-def test_crash_loses_memory_and_keeps_the_disk(inn, running):
-    pod = running.pod(RoleAssignment(kind="member", session_timeout_s=SESSION_S))
+def test_crash_loses_memory_and_keeps_the_disk(worker, demo):
+    pod = demo.pod(RoleAssignment(kind="member", session_timeout_s=SESSION_S))
     eventually(lambda: pod.roles[0].primary, what="it leads")
     primary = pod.roles[0].primary
     with pytest.raises(NoBackup, match="no backup is ready"):
         primary.submit("job-1", b"payload")
     assert primary.read("job-1") is None
-    (folder,) = inn.folder.iterdir()
+    (folder,) = worker.folder.iterdir()
     digest = sha256(b"kept")
     (folder / f"job-2.{digest}").write_bytes(b"kept")
     pod.crash()
@@ -180,13 +180,13 @@ def test_crash_loses_memory_and_keeps_the_disk(inn, running):
     assert pod.roles[0].primary is not primary
     assert pod.roles[0].load("job-2", digest) == b"kept"
     pod.close()
-    eventually(lambda: inn.disks() == [], what="its disk is gone with the run")
+    eventually(lambda: worker.disks() == [], what="its disk is gone with the run")
 
 
-def test_rejected_config_and_silence_are_reported_to_the_demo(running):
-    publish(running.client, INITIAL)
-    pod = running.pod(CONFIG)
-    zk.wait(running.client.set_async(paths.CONFIG, b"import os"), zk.Deadline(STEP_S))
+def test_rejected_config_and_silence_are_reported_to_the_demo(demo):
+    publish(demo.client, INITIAL)
+    pod = demo.pod(CONFIG)
+    zk.wait(demo.client.set_async(paths.CONFIG, b"import os"), zk.Deadline(STEP_S))
     eventually(lambda: pod.roles[0].rejected, what="the rejection is told")
     pod.cut()
     eventlet.sleep(1.2)
@@ -196,61 +196,61 @@ def test_rejected_config_and_silence_are_reported_to_the_demo(running):
 @pytest.mark.slow
 @pytest.mark.servers("real")
 @pytest.mark.linux("/proc")
-def test_a_guest_ends_when_the_runs_root_is_gone(inn):
-    ports = new_ports()
-    with inn.run() as running:
-        running.pod(CONFIG)
+def test_a_guest_ends_when_the_runs_root_is_gone(worker):
+    ports = new_port_counter()
+    with worker.run() as demo:
+        demo.pod(CONFIG)
         assert ports() > 0
-    eventually(lambda: not inn.guests._guests and ports() == 0, what="no guest, no link")
-    eventually(lambda: inn.disks() == [], what="no disk")
+    eventually(lambda: not worker.guests._guests and ports() == 0, what="no guest, no link")
+    eventually(lambda: worker.disks() == [], what="no disk")
 
 
-def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(inn, running, monkeypatch):
+def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(worker, demo, monkeypatch):
     monkeypatch.setattr(module, "OWNERLESS_S", 1.0)
-    running.pod(RoleAssignment(kind="member", session_timeout_s=SESSION_S))
-    assert inn.disks() == [running.run.id]
-    running.run._heartbeat_thread.kill()  # the demo is dead
-    zk.wait(running.own.delete_async(running.run.chroot + paths.OWNER), zk.Deadline(STEP_S))
-    eventually(lambda: not inn.guests._guests and inn.disks() == [], what="it has left")
-    eventually(lambda: not running.here())
+    demo.pod(RoleAssignment(kind="member", session_timeout_s=SESSION_S))
+    assert worker.disks() == [demo.run.id]
+    demo.run._heartbeat_thread.kill()  # the demo is dead
+    zk.wait(demo.own.delete_async(demo.run.chroot + paths.OWNER), zk.Deadline(STEP_S))
+    eventually(lambda: not worker.guests._guests and worker.disks() == [], what="it has left")
+    eventually(lambda: not demo.here())
 
 
-def test_guest_stays_if_the_owner_returns_in_time(inn, running, monkeypatch):
+def test_guest_stays_if_the_owner_returns_in_time(worker, demo, monkeypatch):
     monkeypatch.setattr(module, "OWNERLESS_S", 3600.0)
-    pod = running.pod(CONFIG)
-    (guest,) = inn.guests._guests.values()
-    owner = running.run.chroot + paths.OWNER
-    zk.wait(running.own.delete_async(owner), zk.Deadline(STEP_S))
+    pod = demo.pod(CONFIG)
+    (guest,) = worker.guests._guests.values()
+    owner = demo.run.chroot + paths.OWNER
+    zk.wait(demo.own.delete_async(owner), zk.Deadline(STEP_S))
     eventually(lambda: guest._ownerless_at, what="the guest has noticed")
-    running.run._hold()
+    demo.run._hold()
     eventually(lambda: guest._ownerless_at is None, what="and that the owner is back")
-    assert list(inn.guests._guests.values()) == [guest]
+    assert list(worker.guests._guests.values()) == [guest]
     assert pod.connected
 
 
-def test_run_without_an_invitation_leaves_no_watch_and_no_guest(inn):
-    with visit(inn.hosts) as own, closing(RunRoot(own, "test")) as run:
+def test_run_without_an_invitation_leaves_no_watch_and_no_guest(worker):
+    with visit(worker.hosts) as own, closing(RunRoot(own, "test")) as run:
         run.open()
-        eventually(lambda: run.id in inn.guests._known, what="it was looked at")
-        watched = [*inn.client._data_watchers, *inn.client._child_watchers]
+        eventually(lambda: run.id in worker.guests._known, what="it was looked at")
+        watched = [*worker.client._data_watchers, *worker.client._child_watchers]
         assert not [path for path in watched if run.id in path]
-        assert not inn.guests._guests
-    eventually(lambda: run.id not in inn.guests._known, what="it is forgotten")
+        assert not worker.guests._guests
+    eventually(lambda: run.id not in worker.guests._known, what="it is forgotten")
 
 
-def test_guest_over_the_limit_is_declined_with_a_reason(inn, monkeypatch):
+def test_guest_over_the_limit_is_declined_with_a_reason(worker, monkeypatch):
     monkeypatch.setattr(module, "MAX_GUESTS", 1)
-    with inn.run() as first:
-        first.cast.open()  # before the second run exists, which might be accepted instead
-        with inn.run(prepared=False) as second:
+    with worker.run() as first:
+        first.participating.open()  # before the second run exists, which might be accepted instead
+        with worker.run(prepared=False) as second:
             with pytest.raises(BadSettingError, match="takes part in 1 demos"):
-                second.cast.open()
-            assert len(inn.guests._guests) == 1
+                second.participating.open()
+            assert len(worker.guests._guests) == 1
 
 
-def test_malformed_requests_get_an_error_and_the_guest_keeps_working(inn, running):
-    pod = running.pod(CONFIG)
-    incarnation = running.pod_client.report.incarnation if running.pod_client.report else ""
+def test_malformed_requests_get_an_error_and_the_guest_keeps_working(worker, demo):
+    pod = demo.pod(CONFIG)
+    incarnation = demo.pod_client.report.incarnation if demo.pod_client.report else ""
     nonsense = (
         b"\xff",
         b"[]",
@@ -258,67 +258,67 @@ def test_malformed_requests_get_an_error_and_the_guest_keeps_working(inn, runnin
         Request(incarnation="another", do="silent").to_bytes(),
     )
     for number, data in enumerate(nonsense):
-        path = paths.guest_request(inn.name, f"nonsense-{number}")
-        zk.wait(running.client.create_async(path, data), zk.Deadline(STEP_S))
-        response = eventually(partial(answered, running.client, path))
+        path = paths.guest_request(worker.name, f"nonsense-{number}")
+        zk.wait(demo.client.create_async(path, data), zk.Deadline(STEP_S))
+        response = eventually(partial(response_or_none, demo.client, path))
         assert response["error"] in ("Malformed", "InDoubt")
     with pytest.raises(Malformed):
         Request.from_bytes(
             json.dumps({"incarnation": incarnation, "do": "load", "digest": "../../etc"}).encode()
         )
     with pytest.raises(Refused, match="has no disk"):
-        running.pod_client.ask("load", job_id="job", digest="0" * 64)
+        demo.pod_client.ask("load", job_id="job", digest="0" * 64)
     eventually(lambda: pod.roles[0].silent_s < 5)
 
 
-def test_request_to_a_silent_pod_is_in_doubt(inn, running):
-    pod = running.pod(CONFIG)
-    (guest,) = inn.guests._guests.values()
+def test_request_to_a_silent_pod_is_in_doubt(worker, demo):
+    pod = demo.pod(CONFIG)
+    (guest,) = worker.guests._guests.values()
     guest._serving.stop()
     guest._reporting.stop()
     with pytest.raises(InDoubt, match="did not reply"):
-        running.pod_client.ask("silent", 1.0)
+        demo.pod_client.ask("silent", 1.0)
     began = time.monotonic()
-    waiting = eventlet.spawn(capture, lambda: running.pod_client.ask("silent", 200.0))
+    waiting = eventlet.spawn(capture, lambda: demo.pod_client.ask("silent", 200.0))
     eventlet.sleep(0.3)
     with suppress(NoNodeError):
-        zk.wait(running.client.delete_async(paths.guest_report(inn.name)), zk.Deadline(STEP_S))
-    eventually(lambda: running.pod_client.report is None, what="it is gone")
+        zk.wait(demo.client.delete_async(paths.guest_report(worker.name)), zk.Deadline(STEP_S))
+    eventually(lambda: demo.pod_client.report is None, what="it is gone")
     with pytest.raises(InDoubt):
         pod.cut()
     assert isinstance(waiting.wait()[1], InDoubt)
     assert time.monotonic() - began < 150  # a waiting request also fails early
 
 
-def test_restarted_worker_deletes_the_disks_of_finished_runs(inn):
-    (inn.folder / "easy-of-old").mkdir(parents=True)
-    (inn.folder / "easy-of-old" / "copy").write_bytes(b"left")
-    other = Guests(inn.client, inn.name, inn.hosts, inn.folder)
+def test_restarted_worker_deletes_the_disks_of_finished_runs(worker):
+    (worker.folder / "easy-of-old").mkdir(parents=True)
+    (worker.folder / "easy-of-old" / "copy").write_bytes(b"left")
+    other = Guests(worker.client, worker.name, worker.hosts, worker.folder)
     other.start()
     try:
-        eventually(lambda: inn.disks() == [], what="it is swept")
+        eventually(lambda: worker.disks() == [], what="it is swept")
     finally:
         other.stop()
 
 
 @pytest.mark.linux("/proc")
-def test_stopping_a_worker_stops_its_guests(inn, running):
-    ports = new_ports()
-    pod = running.pod(CONFIG)
-    inn.guests.stop()
+def test_stopping_a_worker_stops_its_guests(worker, demo):
+    ports = new_port_counter()
+    pod = demo.pod(CONFIG)
+    worker.guests.stop()
     assert ports() == 0
-    eventually(lambda: running.pod_client.report is None, what="the demo hears of it")
+    eventually(lambda: demo.pod_client.report is None, what="the demo hears of it")
     with pytest.raises(InDoubt):
         pod.roles[0].silent_s  # noqa: B018 (asks)
 
 
-def answered(client, path):
+def response_or_none(client, path):
     """Return the response to the request at this path, or None if there is none yet."""
     found = zk.get(client, path, zk.Deadline(STEP_S))
     return json.loads(found[0]) if found and found[1].version > 0 else None
 
 
-def new_ports():
+def new_port_counter():
     """Return a function that counts the listening ports opened since this call."""
     before = listening()
     return lambda: len(listening() - before)

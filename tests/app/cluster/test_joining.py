@@ -8,7 +8,7 @@ import pytest
 from app.cluster.role_changes import Member
 from app.consistency.engine.disk import Disk, sha256
 from app.errors import PayloadUnavailable
-from tests.app.consistency.pair_cast import crash, new_id
+from tests.app.consistency.pair_participants import crash, new_id
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")
@@ -31,9 +31,9 @@ class FaultyDisk(Disk):
 
 
 @pytest.fixture
-def stored(cast):
+def lone_primary_with_job(participants):
     """Return a primary that has lost its backup, and the id of a payload that it has committed."""
-    a, b = cast.members("a", "b")
+    a, b = participants.members("a", "b")
     job_id = new_id()
     a.primary.submit(job_id, PAYLOAD)
     crash(b)
@@ -41,62 +41,70 @@ def stored(cast):
     return a, job_id
 
 
-def test_a_member_waits_for_a_briefly_unavailable_payload_before_it_is_the_backup(cast, stored, tmp_path):
+def test_a_member_waits_for_a_briefly_unavailable_payload_before_it_is_the_backup(
+    participants, lone_primary_with_job, tmp_path
+):
     disk = FaultyDisk(tmp_path / "c", [UNAVAILABLE] * 2)
     copies_as_backup = []
 
     def note_copy():
         if member.backup is not None:
-            copies_as_backup.append(disk.load(stored[1], sha256(PAYLOAD)))
+            copies_as_backup.append(disk.load(lone_primary_with_job[1], sha256(PAYLOAD)))
 
-    member = Member(cast.place.client(), "c", disk, on_change=note_copy)
-    cast.place.started(member)
+    member = Member(participants.place.client(), "c", disk, on_change=note_copy)
+    participants.place.started(member)
 
     assert eventually(lambda: copies_as_backup)[0] == PAYLOAD
 
 
-@pytest.mark.usefixtures("stored")
-def test_a_disk_error_while_joining_is_reported(cast, tmp_path):
+@pytest.mark.usefixtures("lone_primary_with_job")
+def test_a_disk_error_while_joining_is_reported(participants, tmp_path):
     error = OSError(errno.ENOSPC, "No space left on device")
     report = Mock()
-    member = Member(cast.place.client(), "c", FaultyDisk(tmp_path / "c", [error]), on_disk_error=report)
-    cast.place.started(member)
+    member = Member(
+        participants.place.client(), "c", FaultyDisk(tmp_path / "c", [error]), on_disk_error=report
+    )
+    participants.place.started(member)
     eventually(lambda: member.backup)
     report.assert_called_once_with(error)
 
 
-def test_a_disk_error_of_the_backup_is_reported(cast, tmp_path):
+def test_a_disk_error_of_the_backup_is_reported(participants, tmp_path):
     error = OSError(errno.ENOSPC, "No space left on device")
     report = Mock()
-    a = cast.member("a")
+    a = participants.member("a")
     eventually(lambda: a.member.primary)
-    member = Member(cast.place.client(), "b", FaultyDisk(tmp_path / "b", [error]), on_disk_error=report)
-    cast.place.started(member)
+    member = Member(
+        participants.place.client(), "b", FaultyDisk(tmp_path / "b", [error]), on_disk_error=report
+    )
+    participants.place.started(member)
     eventually(lambda: member.backup)
 
-    cast.publish(new_id(), PAYLOAD)
+    participants.publish(new_id(), PAYLOAD)
 
     eventually(lambda: report.called)
     report.assert_called_once_with(error)
 
 
-def test_a_primary_fetches_what_it_missed_at_the_takeover_once_it_has_a_backup(cast, stored, tmp_path):
-    a, job_id = stored
+def test_a_primary_fetches_what_it_missed_at_the_takeover_once_it_has_a_backup(
+    participants, lone_primary_with_job, tmp_path
+):
+    a, job_id = lone_primary_with_job
     crash(a)
     disk = FaultyDisk(tmp_path / "c", [UNAVAILABLE] * 100)
-    member = cast.place.started(Member(cast.place.client(), "c", disk))
+    member = participants.place.started(Member(participants.place.client(), "c", disk))
     eventually(lambda: member.primary)
     assert member.lost == [job_id]
     disk.errors.clear()
 
-    cast.member("d")
+    participants.member("d")
 
     eventually(lambda: not member.lost)
     assert disk.load(job_id, sha256(PAYLOAD)) == PAYLOAD
 
 
-def test_a_disconnected_primary_serves_nothing_and_resumes_without_a_new_takeover(cast):
-    a, _ = cast.members("a", "b")
+def test_a_disconnected_primary_serves_nothing_and_resumes_without_a_new_takeover(participants):
+    a, _ = participants.members("a", "b")
     primary = a.primary
     a.link.down()
     eventually(lambda: not a.client.connected)

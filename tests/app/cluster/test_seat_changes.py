@@ -34,30 +34,30 @@ def test_a_candidate_finds_its_seat_that_a_lagging_server_shows_only_after_a_syn
 
 
 @pytest.fixture
-def yield_after(cast, client):
+def yield_after(participants, client):
     """Start the candidate "b" behind a primary on the same machine.
 
     Return a function that seats a candidate of another machine, so that "b" decides to yield. It calls its
     argument with the seats of both just before "b" does so, and returns whether "b" has kept its seat.
     """
-    alone = cast.epoch().led_by("a", take_seat(cast.eyes, "a", "node-1"))
-    cast.eyes.set(paths.EPOCH, alone.to_bytes())
+    alone = participants.epoch().led_by("a", take_seat(participants.observer, "a", "node-1"))
+    participants.observer.set(paths.EPOCH, alone.to_bytes())
     roles = Mock()
-    b = cast.place.started(Candidate(client, "b", roles, "node-1"))
+    b = participants.place.started(Candidate(client, "b", roles, "node-1"))
     eventually(lambda: roles.join.called)
     seat, transaction = b.seat, client.transaction
 
     def run(change):
         def change_first():
             client.transaction = transaction
-            change(seat, listed(cast.eyes, paths.ELECTION)[-1])
+            change(seat, listed(participants.observer, paths.ELECTION)[-1])
             return transaction()
 
         client.transaction = change_first
-        take_seat(cast.eyes, "c", "node-2")
+        take_seat(participants.observer, "c", "node-2")
         eventually(lambda: client.transaction is transaction, what="b has decided to yield")
         eventlet.sleep(10)
-        return seat in listed(cast.eyes, paths.ELECTION)
+        return seat in listed(participants.observer, paths.ELECTION)
 
     return run
 
@@ -66,14 +66,14 @@ def test_a_candidate_yields_if_the_election_has_not_changed(yield_after):
     assert not yield_after(Mock())
 
 
-def test_a_candidate_does_not_yield_to_a_candidate_that_has_just_left(cast, yield_after):
-    assert yield_after(lambda _, passing: cast.eyes.delete(paths.seat(passing)))
+def test_a_candidate_does_not_yield_to_a_candidate_that_has_just_left(participants, yield_after):
+    assert yield_after(lambda _, passing: participants.observer.delete(paths.seat(passing)))
 
 
-def test_a_candidate_does_not_yield_if_it_has_just_become_the_backup(cast, yield_after):
+def test_a_candidate_does_not_yield_if_it_has_just_become_the_backup(participants, yield_after):
     """The other candidate has no copies yet."""
 
     def record_as_backup(seat, _):
-        cast.eyes.set(paths.EPOCH, cast.epoch().backed_up_by("b", seat).to_bytes())
+        participants.observer.set(paths.EPOCH, participants.epoch().backed_up_by("b", seat).to_bytes())
 
     assert yield_after(record_as_backup)

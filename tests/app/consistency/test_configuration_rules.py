@@ -124,7 +124,7 @@ def test_the_outcome_of_a_first_write_is_known():
 @given(st.integers(0, 6), st.randoms(use_true_random=False))
 def test_the_inferred_outcome_of_an_unanswered_write_is_never_wrong(steps, choose):
     """Unlike a real client, the model knows whether the write in flight was applied."""
-    store = _Store()
+    store = _ConfigZnode()
     ours, sent = encoded({"chunk_size": 2}), store.version
     happened = False
     for _ in range(steps):
@@ -139,7 +139,7 @@ def test_the_inferred_outcome_of_an_unanswered_write_is_never_wrong(steps, choos
 
 
 @dataclass
-class _Store:
+class _ConfigZnode:
     """An in-memory configuration znode, to which rival clients can publish."""
 
     data: bytes = b'{"chunk_size": 1}'
@@ -158,7 +158,7 @@ class _Store:
         self.set(encoded({**parse(self.data), "theirs": self.version}), self.version)
 
 
-class _Unreliable:
+class _UnreliableClient:
     """A fake client for publish() that loses or delays writes and loses replies."""
 
     connected = True
@@ -173,8 +173,8 @@ class _Unreliable:
         del path, watch
         self._meanwhile()
         if self._choose.random() < 0.1:
-            return _Answer(exceptions.ConnectionLoss())
-        return _Answer((self._store.data, self._stat()))
+            return _AsyncResult(exceptions.ConnectionLoss())
+        return _AsyncResult((self._store.data, self._stat()))
 
     def set_async(self, path, data, version):
         del path
@@ -183,11 +183,11 @@ class _Unreliable:
         if fate == "late":
             self._late.append((data, version))
         if fate in ("late", "lost"):
-            return _Answer(exceptions.ConnectionLoss())
+            return _AsyncResult(exceptions.ConnectionLoss())
         applied = self._arrive(data, version)
         if fate == "answer lost":
-            return _Answer(exceptions.ConnectionLoss())
-        return _Answer(self._stat() if applied else exceptions.BadVersionError())
+            return _AsyncResult(exceptions.ConnectionLoss())
+        return _AsyncResult(self._stat() if applied else exceptions.BadVersionError())
 
     def _meanwhile(self):
         while self._late and self._choose.random() < 0.5:
@@ -210,7 +210,7 @@ class _Unreliable:
 
 
 @dataclass
-class _Answer:
+class _AsyncResult:
     """An already completed result of an asynchronous kazoo call."""
 
     value: object
@@ -224,8 +224,8 @@ class _Answer:
 
 @given(st.integers(0, 2**32))
 def test_a_change_is_applied_at_most_once_despite_loss_and_delay(seed):
-    store = _Store()
-    client = _Unreliable(store, random.Random(seed))
+    store = _ConfigZnode()
+    client = _UnreliableClient(store, random.Random(seed))
     published = None
     with suppress(InDoubt):
         published = publish(client, {"ours": "x"})
@@ -246,15 +246,17 @@ ALL_IS_WELL = SimpleNamespace(random=lambda: 1.0, choice=lambda fates: "answered
 
 
 def test_a_lost_and_overtaken_write_does_not_put_the_retry_in_doubt():
-    store = _Store()
-    client = _Unreliable(store, ALL_IS_WELL)
+    store = _ConfigZnode()
+    client = _UnreliableClient(store, ALL_IS_WELL)
     endings, answered = iter(("lost", "beaten", "done")), client.set_async
 
     def set_async(path, data, version):
         ending = next(endings)
         if ending != "done":
             store.rival()
-        return _Answer(exceptions.ConnectionLoss()) if ending == "lost" else answered(path, data, version)
+        return (
+            _AsyncResult(exceptions.ConnectionLoss()) if ending == "lost" else answered(path, data, version)
+        )
 
     client.set_async = set_async
     assert client.ours == [publish(client, {"ours": "x"}).mzxid]
@@ -262,19 +264,19 @@ def test_a_lost_and_overtaken_write_does_not_put_the_retry_in_doubt():
 
 @pytest.mark.parametrize("lost", UNANSWERED)
 def test_an_unsent_change_is_refused_and_an_unanswered_one_is_in_doubt(lost):
-    client = _Unreliable(_Store(), random.Random(0))
-    answers = {"get": _Answer(lost()), "set": _Answer(lost())}
+    client = _UnreliableClient(_ConfigZnode(), random.Random(0))
+    answers = {"get": _AsyncResult(lost()), "set": _AsyncResult(lost())}
     client.get_async = lambda path, watch=None: answers["get"]
     client.set_async = lambda path, data, version: answers["set"]
     with pytest.raises(Refused, match="not published"):
         publish(client, {"ours": "x"}, timeout_s=0.05)
-    answers["get"] = _Answer((b'{"chunk_size": 1}', SimpleNamespace(version=0, mzxid=1)))
+    answers["get"] = _AsyncResult((b'{"chunk_size": 1}', SimpleNamespace(version=0, mzxid=1)))
     with pytest.raises(InDoubt, match="unknown whether") as doubt:
         publish(client, {"ours": "x"}, timeout_s=0.05)
     assert doubt.value.ask_again == {"ours": "x"}
 
 
 def test_a_malformed_configuration_is_replaced_by_the_next_publisher():
-    store = _Store(data=b"__import__('os').abort()")
-    publish(_Unreliable(store, ALL_IS_WELL), {"x": 1})
+    store = _ConfigZnode(data=b"__import__('os').abort()")
+    publish(_UnreliableClient(store, ALL_IS_WELL), {"x": 1})
     assert parse(store.data) == {**INITIAL, "x": 1}

@@ -18,7 +18,7 @@ def disk(tmp_path):
     return Disk(tmp_path / "disk")
 
 
-def everything(disk):
+def file_names(disk):
     """Return the names of all files in the disk's folder."""
     return [found.name for found in disk.folder.iterdir()]
 
@@ -30,7 +30,7 @@ def test_a_copy_is_read_back_exactly_also_after_a_restart(disk, payload):
         assert reader.load("job", sha256(payload)) == payload
         assert reader.may_hold("job")
         assert reader.save("job", payload) is False, "it is there already"
-    assert everything(disk) == [f"job.{sha256(payload)}"]
+    assert file_names(disk) == [f"job.{sha256(payload)}"]
 
 
 def test_copies_of_different_payloads_coexist(disk):
@@ -70,10 +70,10 @@ def test_a_copy_that_cannot_be_read_is_lost(disk, monkeypatch):
 def test_an_invalid_id_never_reaches_the_disk(disk, name):
     with pytest.raises(ValueError, match="not a valid name"):
         disk.save(name, b"payload")
-    assert everything(disk) == []
+    assert file_names(disk) == []
 
 
-class Calls:
+class FileCallLog:
     """Records the file calls that matter for crash safety (Pillai et al., OSDI 2014), with their inodes."""
 
     def __init__(self, monkeypatch):
@@ -99,7 +99,7 @@ class Calls:
 
 
 def test_save_writes_syncs_renames_and_then_syncs_the_folder(disk, monkeypatch):
-    calls = Calls(monkeypatch)
+    calls = FileCallLog(monkeypatch)
     disk.save("job", b"payload")
     file = (disk.folder / f"job.{sha256(b'payload')}").stat().st_ino
     folder = disk.folder.stat().st_ino
@@ -115,14 +115,14 @@ def test_a_short_write_is_continued(disk, monkeypatch):
 
 def test_discard_syncs_the_folder(disk, monkeypatch):
     disk.save("job", b"payload")
-    calls = Calls(monkeypatch)
+    calls = FileCallLog(monkeypatch)
     disk.discard("job", sha256(b"payload"))
     assert calls.made == [("fsync folder", disk.folder.stat().st_ino)]
-    assert everything(disk) == []
+    assert file_names(disk) == []
 
 
 def test_a_new_folder_is_synced_into_its_parents(tmp_path, monkeypatch):
-    calls = Calls(monkeypatch)
+    calls = FileCallLog(monkeypatch)
     Disk(tmp_path / "one" / "two")
     expected = [tmp_path, tmp_path / "one", tmp_path / "one" / "two"]
     assert calls.made == [("fsync folder", folder.stat().st_ino) for folder in expected]
@@ -137,7 +137,7 @@ def test_a_failed_save_leaves_nothing_and_can_be_retried(disk, monkeypatch, call
         broken.setattr(os, call, fails)
         with pytest.raises(OSError, match="No space"):
             disk.save("job", b"payload")
-    assert everything(disk) == []
+    assert file_names(disk) == []
     assert not disk.may_hold("job")
     assert disk.save("job", b"payload") is True
 
@@ -156,7 +156,7 @@ def test_a_folder_that_cannot_be_synced_is_an_error(disk, monkeypatch):
         for _ in range(2):
             with pytest.raises(OSError, match="Input/output"):
                 disk.save("job", b"payload")
-    assert everything(disk) == []
+    assert file_names(disk) == []
     assert disk.save("job", b"payload") is True
 
 
@@ -166,5 +166,5 @@ def test_a_dead_writers_temporary_file_is_ignored_and_removed(disk):
         (disk.folder / name).write_bytes(b"pay")
         os.utime(disk.folder / name, (time.time() - age_s,) * 2)
     reopened = Disk(disk.folder)
-    assert set(everything(reopened)) == {f"job.{sha256(b'payload')}", ".writing-alive"}
+    assert set(file_names(reopened)) == {f"job.{sha256(b'payload')}", ".writing-alive"}
     assert not reopened.may_hold(".writing-alive")

@@ -38,23 +38,23 @@ SOON_S = 0.1
 pytestmark = [pytest.mark.servers("any"), pytest.mark.usefixtures("no_trouble")]
 
 
-def replica(place, name="replica-1", link=None, **options):
+def start_replica(place, name="replica-1", link=None, **options):
     """Start and return a configuration replica with its own session."""
     return place.started(ConfigReplica(place.client(link), name, **options))
 
 
-def seen(one, key):
+def current_value(one, key):
     """Return the replica's current value for this key, or None."""
     return (one.copy.value or {}).get(key)
 
 
-def stored(client):
+def stored_config(client):
     """Return the configuration that is in ZooKeeper, and its stat."""
     data, stat = zk.wait(synced(client).get_async(paths.CONFIG), zk.Deadline(20))
     return json.loads(data), stat
 
 
-def announced(client, name="replica-1"):
+def announced_version(client, name="replica-1"):
     """Return the version that a replica has announced and the announcing session, or None."""
     found = zk.get(synced(client), paths.node(name), zk.Deadline(20))
     return (json.loads(found[0])["config_version"], found[1].ephemeralOwner) if found else None
@@ -72,7 +72,7 @@ def publish_until_held(one, client, change):
 
 
 def eventually_announces(client, name, expected):
-    eventually(lambda: announced(client, name) == expected)
+    eventually(lambda: announced_version(client, name) == expected)
 
 
 def stat(mzxid):
@@ -80,7 +80,7 @@ def stat(mzxid):
     return SimpleNamespace(mzxid=mzxid)
 
 
-def noting(client, *names):
+def record_calls(client, *names):
     """Return a list that records the client's calls of these methods from now on, in order."""
     noted = Mock(wraps=SimpleNamespace(**{name: getattr(client, name) for name in names}))
     for name in names:
@@ -107,7 +107,7 @@ def cut_before_a_write(monkeypatch, publisher, link, *, requests):
 def test_replica_applies_the_initial_config_and_every_change(place):
     client, applied = place.client(), list[Copy]()
     first = publish(client, {"chunk_size": 7})
-    subscriber = replica(place, refresh_s=NEVER_S, on_apply=applied.append)
+    subscriber = start_replica(place, refresh_s=NEVER_S, on_apply=applied.append)
     assert subscriber.copy == first  # start() returns with it
     for size in (8, 9):
         publish_until_held(subscriber, client, {"chunk_size": size})
@@ -116,7 +116,7 @@ def test_replica_applies_the_initial_config_and_every_change(place):
 
 
 def test_replica_started_before_the_config_exists_picks_it_up(place):
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     assert subscriber.copy == Copy(-1, None)
     asked_at = time.monotonic()
     subscriber.refresh()
@@ -127,7 +127,7 @@ def test_replica_started_before_the_config_exists_picks_it_up(place):
 
 def test_replica_never_applies_an_older_version(place):
     applied = list[Copy]()
-    subscriber = replica(place, refresh_s=NEVER_S, on_apply=applied.append)
+    subscriber = start_replica(place, refresh_s=NEVER_S, on_apply=applied.append)
     now = publish_until_held(subscriber, place.client(), {"chunk_size": 5})
     for mzxid in (now.mzxid - 1, now.mzxid, 1):
         subscriber.hear(encoded({"chunk_size": 4}), stat(mzxid))
@@ -139,14 +139,14 @@ def test_replica_never_applies_an_older_version(place):
 
 def test_replica_syncs_before_its_first_read(place, client):
     """A session that has just begun may be on a follower that lags."""
-    calls = noting(client, "sync_async", "get")
+    calls = record_calls(client, "sync_async", "get")
     place.started(ConfigReplica(client, "replica-1", refresh_s=NEVER_S))
     assert [name for name, _, _ in calls[:2]] == ["sync_async", "get"]
 
 
 def test_stopped_replica_applies_and_announces_nothing(place):
     client, applied = place.client(), list[Copy]()
-    subscriber = replica(place, refresh_s=SOON_S, on_apply=applied.append)
+    subscriber = start_replica(place, refresh_s=SOON_S, on_apply=applied.append)
     publish_until_held(subscriber, client, {"chunk_size": 5})
     eventually_announces(client, "replica-1", (subscriber.copy.mzxid, zk.session_id(subscriber._client)))
     subscriber.stop()
@@ -156,7 +156,7 @@ def test_stopped_replica_applies_and_announces_nothing(place):
     eventually(lambda: not subscriber._client.state_listeners, what="nobody listens any more")
     eventlet.sleep(5 * SOON_S)
     assert (subscriber.copy, len(applied)) == (held, calls)
-    assert announced(client, "replica-1") == (held.mzxid, zk.session_id(subscriber._client))
+    assert announced_version(client, "replica-1") == (held.mzxid, zk.session_id(subscriber._client))
 
 
 @pytest.mark.parametrize("error", [ValueError("no"), TypeError("no")], ids=repr)
@@ -165,7 +165,7 @@ def test_on_apply_error_does_not_stop_the_replica(place, error, client, caplog):
         raise error
 
     first = publish(client, {"chunk_size": 4})
-    subscriber = replica(place, refresh_s=SOON_S, on_apply=burst)
+    subscriber = start_replica(place, refresh_s=SOON_S, on_apply=burst)
     assert subscriber.copy == first
     for size in (5, 6):
         published = publish_until_held(subscriber, client, {"chunk_size": size})
@@ -190,7 +190,7 @@ def test_start_behind_a_cut_link_returns_in_time(place, monkeypatch, link):
 
 
 def test_invalid_config_is_logged_once_and_the_last_good_one_is_kept(place, client, caplog):
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     for data in (b"", b"{", b"[]", b'{"chunk_size": 0}', b'{"chunk_size": "9"}', b"\xff", b"{}"):
         good = publish_until_held(subscriber, client, {"chunk_size": 5})
         assert subscriber.rejected is None
@@ -204,7 +204,7 @@ def test_invalid_config_is_logged_once_and_the_last_good_one_is_kept(place, clie
 
 @pytest.mark.parametrize("data", [b"", None])
 def test_the_watch_rejects_a_znode_without_data_like_an_empty_one(place, client, data):
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     good = publish_until_held(subscriber, client, {"chunk_size": 5})
     client.set(paths.CONFIG, data)
     eventually(lambda: subscriber.rejected)
@@ -218,7 +218,7 @@ def test_replica_starts_although_an_acl_denies_reading_the_config(place, client,
     published = publish(client, {"chunk_size": 5})
     client.add_auth("digest", "teacher:secret")
     client.set_acls(paths.CONFIG, [make_digest_acl("teacher", "secret", all=True)])
-    subscriber = replica(place, refresh_s=SOON_S)
+    subscriber = start_replica(place, refresh_s=SOON_S)
     assert (subscriber.copy, subscriber.rejected) == (Copy(), "the znode's access control list denies access")
     client.set_acls(paths.CONFIG, OPEN_ACL_UNSAFE)
     eventually_holds(subscriber, published)
@@ -229,7 +229,7 @@ def test_replica_starts_although_an_acl_denies_reading_the_config(place, client,
 def test_code_in_the_config_is_never_executed(place, tmp_path, client):
     witness = tmp_path / "pwned"
     code = f"__import__('pathlib').Path({str(witness)!r}).touch()"
-    copies = [replica(place, f"replica-{number}", refresh_s=SOON_S) for number in (1, 2)]
+    copies = [start_replica(place, f"replica-{number}", refresh_s=SOON_S) for number in (1, 2)]
     good = publish(client, {"chunk_size": 5})
     for subscriber in copies:
         eventually_holds(subscriber, good)
@@ -237,7 +237,7 @@ def test_code_in_the_config_is_never_executed(place, tmp_path, client):
     eventually(lambda: all(subscriber.rejected for subscriber in copies))
     assert [subscriber.copy for subscriber in copies] == [good, good]
     publish(client, {"chunk_size": 6, "x": code})
-    eventually(lambda: all(seen(subscriber, "x") == code for subscriber in copies))
+    eventually(lambda: all(current_value(subscriber, "x") == code for subscriber in copies))
     assert not witness.exists()
 
 
@@ -246,13 +246,13 @@ def test_code_in_the_config_is_never_executed(place, tmp_path, client):
 
 def test_periodic_refresh_finds_a_change_without_a_watch(place, monkeypatch):
     monkeypatch.setattr(eventual, "DataWatch", lambda client, path, func: None)
-    subscriber = replica(place, refresh_s=SOON_S)
+    subscriber = start_replica(place, refresh_s=SOON_S)
     publish_until_held(subscriber, place.client(), {"chunk_size": 5})
 
 
 def test_reconnect_finds_a_change_without_a_watch(place, monkeypatch, link):
     monkeypatch.setattr(eventual, "DataWatch", lambda client, path, func: None)
-    subscriber = replica(place, link=link, refresh_s=NEVER_S)
+    subscriber = start_replica(place, link=link, refresh_s=NEVER_S)
     link.down()
     eventually(lambda: not subscriber._client.connected)
     published = publish(place.client(), {"chunk_size": 5})
@@ -265,17 +265,17 @@ def test_reconnect_finds_a_change_without_a_watch(place, monkeypatch, link):
 def test_a_change_made_while_cut_off_is_found_by_the_watch_alone(place, monkeypatch, expired, link, client):
     monkeypatch.setattr(ConfigReplica, "refresh", lambda self: None)
     publish(client, {"chunk_size": 4})
-    subscriber = replica(place, link=link, refresh_s=NEVER_S)
-    eventually(lambda: announced(client))
+    subscriber = start_replica(place, link=link, refresh_s=NEVER_S)
+    eventually(lambda: announced_version(client))
     with cut(link):
         published = publish(client, {"chunk_size": 5})
         if expired:
-            eventually(lambda: not announced(client))
+            eventually(lambda: not announced_version(client))
     eventually_holds(subscriber, published)
 
 
 def test_refresh_survives_a_deleted_config(place, client):
-    subscriber = replica(place, refresh_s=SOON_S)
+    subscriber = start_replica(place, refresh_s=SOON_S)
     held = publish_until_held(subscriber, client, {"chunk_size": 5})
     zk.wait(client.delete_async(paths.CONFIG), zk.Deadline(20))
     eventlet.sleep(5 * SOON_S)
@@ -294,19 +294,19 @@ def test_refresh_survives_a_deleted_config(place, client):
 
 def test_cut_off_replica_serves_stale_data_and_reports_its_silence(place):
     link, client = place.link(), place.client()
-    subscriber = replica(place, link=link, refresh_s=SOON_S)
+    subscriber = start_replica(place, link=link, refresh_s=SOON_S)
     held = publish_until_held(subscriber, client, {"chunk_size": 5})
     with cut(link):
         eventlet.sleep(SOON_S)  # what had passed the link before the cut
         last = time.monotonic()
         publish(client, {"chunk_size": 6})
         # Silence counts from the last reply, not from the later SUSPENDED event. An expiry is no reply.
-        for lost in (lambda: not subscriber._client.connected, lambda: announced(client) is None):
+        for lost in (lambda: not subscriber._client.connected, lambda: announced_version(client) is None):
             eventually(lost)
             at_least_s = time.monotonic() - last
             assert subscriber.silent_s >= at_least_s
             assert subscriber.copy == held
-    eventually(lambda: seen(subscriber, "chunk_size") == 6)
+    eventually(lambda: current_value(subscriber, "chunk_size") == 6)
     eventually(lambda: subscriber.silent_s < time.monotonic() - last)
 
 
@@ -314,12 +314,12 @@ def test_cut_off_replica_serves_stale_data_and_reports_its_silence(place):
 
 
 def test_replica_announces_its_version_again_after_session_expiry(place, link, client):
-    subscriber = replica(place, link=link, refresh_s=NEVER_S)
+    subscriber = start_replica(place, link=link, refresh_s=NEVER_S)
     version = publish(client, {"chunk_size": 5}).mzxid
-    former = eventually(lambda: (found := announced(client)) and found[0] == version and found)
+    former = eventually(lambda: (found := announced_version(client)) and found[0] == version and found)
     with cut(link):
-        eventually(lambda: announced(client) is None)
-    again = eventually(lambda: announced(client))
+        eventually(lambda: announced_version(client) is None)
+    again = eventually(lambda: announced_version(client))
     assert again == (version, zk.session_id(subscriber._client))
     assert again[1] != former[1]
 
@@ -335,9 +335,9 @@ def test_unanswered_announcement_is_retried_at_the_next_refresh(place, monkeypat
         put_ephemeral(*arguments)
 
     monkeypatch.setattr(announcement, "put_ephemeral", unanswered)
-    subscriber = replica(place, refresh_s=SOON_S)
+    subscriber = start_replica(place, refresh_s=SOON_S)
     published = publish(client, {"chunk_size": 5})
-    eventually(lambda: announced(client) == (published.mzxid, zk.session_id(subscriber._client)))
+    eventually(lambda: announced_version(client) == (published.mzxid, zk.session_id(subscriber._client)))
 
 
 def test_burst_of_changes_is_coalesced_into_few_announcements(place, monkeypatch):
@@ -349,7 +349,7 @@ def test_burst_of_changes_is_coalesced_into_few_announcements(place, monkeypatch
         burst_is_over.wait()
 
     monkeypatch.setattr(announcement, "put_ephemeral", held_up)
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     eventually(lambda: announcements, what="the first announcement is under way")
     for mzxid in range(1, 51):
         subscriber.hear(encoded({"chunk_size": mzxid}), stat(mzxid))
@@ -371,7 +371,7 @@ def test_put_ephemeral_takes_over_a_former_sessions_znode(place):
 
 
 def test_replica_does_not_recreate_a_removed_root_and_keeps_running(place, client):
-    subscriber = replica(place, refresh_s=SOON_S)
+    subscriber = start_replica(place, refresh_s=SOON_S)
     published = publish(client, {"chunk_size": 5})
     eventually_announces(client, "replica-1", (published.mzxid, zk.session_id(subscriber._client)))
     remove_tree(client, paths.NODES, zk.Deadline(20))
@@ -397,7 +397,7 @@ def test_current_zxid_syncs_and_returns_the_latest_version(place, client):
     assert current_zxid(client) == -1
     published = publish(client, {"chunk_size": 5})
     other = place.client()
-    asked = noting(other, "sync_async")
+    asked = record_calls(other, "sync_async")
     assert current_zxid(other) == published.mzxid
     assert asked  # else a follower that lags would be believed
 
@@ -407,10 +407,10 @@ def test_current_zxid_syncs_and_returns_the_latest_version(place, client):
 
 def test_publish_returns_the_written_value_and_its_version(client):
     published = publish(client, {"x": 1})
-    value, found = stored(client)
+    value, found = stored_config(client)
     assert (published.value, published.mzxid) == (value, found.mzxid)
     assert value == {**INITIAL, "x": 1}
-    assert publish(client, {"x": 2}).mzxid == stored(client)[1].mzxid > published.mzxid
+    assert publish(client, {"x": 2}).mzxid == stored_config(client)[1].mzxid > published.mzxid
 
 
 def test_publish_first_creates_the_config_but_never_replaces_it(place, client):
@@ -427,7 +427,7 @@ def test_nothing_is_written_when_the_result_would_be_invalid_or_too_large(client
         publish(client, {"chunk_size": -1})
     with pytest.raises(Refused):
         publish(client, {"x": "a" * 1_100_000})
-    assert stored(client)[1].mzxid == before.mzxid
+    assert stored_config(client)[1].mzxid == before.mzxid
 
 
 def test_publish_recreates_a_config_that_is_deleted_meanwhile(place, monkeypatch):
@@ -441,7 +441,7 @@ def test_publish_recreates_a_config_that_is_deleted_meanwhile(place, monkeypatch
 
     monkeypatch.setattr(eventual, "_write", write_too_late)
     publish(client, {"x": 1})
-    assert stored(client)[0] == {**INITIAL, "x": 1}
+    assert stored_config(client)[0] == {**INITIAL, "x": 1}
 
 
 def test_concurrent_publishers_lose_no_update(place, watching):
@@ -454,7 +454,7 @@ def test_concurrent_publishers_lose_no_update(place, watching):
     threads = [eventlet.spawn(work, place.client(), number) for number in range(publishers)]
     for thread in threads:
         thread.wait()
-    value, found = stored(watching)
+    value, found = stored_config(watching)
     wanted = {f"key_{number}_{turn}": turn for number in range(publishers) for turn in range(rounds)}
     assert value == {**INITIAL, **wanted}
     assert found.version == rounds * publishers - 1  # each was written once
@@ -468,14 +468,14 @@ def test_publisher_cut_off_during_its_write_publishes_exactly_once(place, monkey
     link, watching, applied = place.link(), place.client(), list[Any]()
     publisher = place.client(link)
     publish(watching, {"x": 0})
-    replica(place, refresh_s=SOON_S, on_apply=lambda copy: applied.append((copy.value or {}).get("x")))
+    start_replica(place, refresh_s=SOON_S, on_apply=lambda copy: applied.append((copy.value or {}).get("x")))
     zk.wait(publisher.create_async("/nodes/publisher", ephemeral=True), zk.Deadline(20))
-    before = stored(watching)[1].version
+    before = stored_config(watching)[1].version
     cut_before_a_write(monkeypatch, publisher, link, requests=requests)
     publishing = eventlet.spawn(publish, publisher, {"x": 1}, timeout_s=30)
     try:
         if not requests:
-            eventually(lambda: stored(watching)[0]["x"] == 1)
+            eventually(lambda: stored_config(watching)[0]["x"] == 1)
         eventlet.sleep(0.1)
         if patience == "until the connection is given up":
             eventually(lambda: not publisher.connected)
@@ -487,9 +487,9 @@ def test_publisher_cut_off_during_its_write_publishes_exactly_once(place, monkey
         link.heal()
     published = publishing.wait()
     publish(watching, {"y": 1})
-    eventually(lambda: stored(watching)[1].version >= before + 2)
+    eventually(lambda: stored_config(watching)[1].version >= before + 2)
     eventlet.sleep(0.1)  # whatever may still be under way
-    value, found = stored(watching)
+    value, found = stored_config(watching)
     assert (value["x"], found.version) == (1, before + 2)
     assert published.value["x"] == 1
     eventually(lambda: 1 in applied, what="the replica has it, too")
@@ -508,7 +508,7 @@ def test_publish_with_a_lost_reply_is_in_doubt_although_applied(place, monkeypat
             publish(publisher, {"x": 1}, timeout_s=4)
         assert doubt.value.ask_again == {"x": 1}
         assert len(str(doubt.value).splitlines()) == 1
-        eventually(lambda: stored(watching)[0]["x"] == 1)
+        eventually(lambda: stored_config(watching)[0]["x"] == 1)
     finally:
         link.heal()
 
@@ -520,7 +520,7 @@ def test_publish_that_sent_no_write_is_refused_and_never_applied(place, link, wa
         publish(publisher, {"x": 1}, timeout_s=0.5)
     zk.wait_connected(publisher, zk.Deadline(20))
     zk.wait(publisher.sync_async(paths.CONFIG), zk.Deadline(20))
-    assert stored(watching)[1].mzxid == before.mzxid
+    assert stored_config(watching)[1].mzxid == before.mzxid
 
 
 # --- an ensemble that has lost its history --------------------------------------------------------------
@@ -528,7 +528,7 @@ def test_publish_that_sent_no_write_is_refused_and_never_applied(place, link, wa
 
 def test_replica_adopts_the_value_of_a_reset_ensemble(place, client):
     """The ensemble is behind even after a sync, as if the replica came from one with a longer history."""
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     published = publish_until_held(subscriber, client, {"chunk_size": 5})
     subscriber.copy = Copy(2**60, {"chunk_size": 77})
     subscriber.refresh()
@@ -541,7 +541,7 @@ def test_replica_adopts_the_value_of_a_reset_ensemble(place, client):
 def test_lagging_follower_is_not_mistaken_for_a_reset(place):
     """The fake get returns an old value until a sync is done, as a lagging follower does."""
     published = publish(place.client(), {"chunk_size": 5})
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     real, syncs = subscriber._client, list[str]()
 
     def get(path, watch=None):
@@ -564,7 +564,7 @@ def test_lagging_follower_is_not_mistaken_for_a_reset(place):
 
 def test_watch_event_during_a_refresh_is_not_mistaken_for_a_reset(place):
     """The reply is older than a later watch event, but not older than what was known at the request."""
-    subscriber = replica(place, refresh_s=NEVER_S)
+    subscriber = start_replica(place, refresh_s=NEVER_S)
     subscriber._refresher.stop()
     subscriber.hear(encoded({"chunk_size": 5}), stat(2**60))
     replies = iter([stat(2**60 - 1), stat(2**60)])
@@ -583,7 +583,7 @@ def test_watch_event_during_a_refresh_is_not_mistaken_for_a_reset(place):
 # --- servers that fail, verified by the checker ---------------------------------------------------------
 
 
-class Observed:
+class RecordedWorkload:
     """Replicas and publishers whose operations are recorded for the checker."""
 
     def __init__(self, place, hosts):
@@ -649,43 +649,43 @@ class Observed:
 
 
 def test_replicas_converge_when_the_leader_is_killed_under_load(place, servers):
-    observed = Observed(place, [place.hosts] * 3)
+    workload = RecordedWorkload(place, [place.hosts] * 3)
     leader = leader_of(servers)
-    observed.load(publishers=3, turns=40)
+    workload.load(publishers=3, turns=40)
     eventlet.sleep(0.5)
     servers.kill(leader)
     eventlet.sleep(0.5)
     servers.restart(leader)
-    observed.until_published()
+    workload.until_published()
     servers.mend()
-    observed.assert_held()
-    assert sum(operation.op == "write" for operation in observed.recorder.history().operations) == 121
+    workload.assert_held()
+    assert sum(operation.op == "write" for operation in workload.recorder.history().operations) == 121
 
 
 def test_replica_on_a_partitioned_follower_is_monotonic_and_catches_up(place, servers):
     lonely = follower_of(servers)
-    observed = Observed(place, [lonely.hosts, place.hosts])
-    far = observed.replicas[0]
+    workload = RecordedWorkload(place, [lonely.hosts, place.hosts])
+    far = workload.replicas[0]
     eventually(lambda: far.copy.value)
     held = far.copy
     servers.partition(lonely.index)
     try:
-        observed.load(publishers=2, turns=10)
-        observed.until_published()
-        eventually(lambda: observed.replicas[1].copy.mzxid > held.mzxid)
+        workload.load(publishers=2, turns=10)
+        workload.until_published()
+        eventually(lambda: workload.replicas[1].copy.mzxid > held.mzxid)
         assert far.copy.value  # it still answers
     finally:
         servers.heal(lonely.index)
-    observed.assert_held()
+    workload.assert_held()
 
 
 def test_reads_stay_monotonic_while_a_follower_pauses_and_resumes(place, servers):
     slow = follower_of(servers)
-    observed = Observed(place, [f"{slow.hosts},{place.hosts}", place.hosts])
-    observed.load(publishers=2, turns=25)
+    workload = RecordedWorkload(place, [f"{slow.hosts},{place.hosts}", place.hosts])
+    workload.load(publishers=2, turns=25)
     for _ in range(2):
         servers.pause(slow.index)
         eventlet.sleep(0.3)
         servers.resume(slow.index)
         eventlet.sleep(0.1)
-    observed.assert_held()
+    workload.assert_held()

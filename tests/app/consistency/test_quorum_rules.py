@@ -132,7 +132,7 @@ def test_garbage_is_malformed(data):
 # --- the register, over replicas that follow a script ----------------------------------------------------
 
 
-class Scripted(Replicas):
+class ScriptedReplicas(Replicas):
     """Replicas that follow a script and need no server.
 
     ``stores`` holds the functions that answer each replica's first store, its second, and so on. Later
@@ -165,7 +165,7 @@ class Scripted(Replicas):
         return not deadline.passed
 
 
-class InThisOrder(random.Random):
+class AskInIndexOrder(random.Random):
     """Chooses replicas in the order of their numbers."""
 
     def shuffle(self, x):
@@ -176,17 +176,17 @@ V1 = Versioned(Version(1, "a"), b"v1")
 V2 = Versioned(Version(2, "b"), b"v2")
 
 
-def five(held=V1):
+def five_replicas_with(held=V1):
     """Return the state of five replicas that all hold this value."""
     return dict.fromkeys(range(1, 6), held)
 
 
 def register_over(script, quorum=None, timeout_s=PATIENCE_S):
-    return Register(script, quorum or Quorum(), timeout_s=timeout_s, choose=InThisOrder())
+    return Register(script, quorum or Quorum(), timeout_s=timeout_s, choose=AskInIndexOrder())
 
 
 def test_a_write_is_in_doubt_if_any_store_is_unanswered():
-    script = Scripted(five())
+    script = ScriptedReplicas(five_replicas_with())
 
     def four_is_silent(index):
         script.dead.add(index)
@@ -200,7 +200,7 @@ def test_a_write_is_in_doubt_if_any_store_is_unanswered():
 
 def test_a_rejected_retry_leaves_an_unanswered_write_in_doubt():
     """The first store may still be in flight, so the rejection of the second says nothing about it."""
-    script = Scripted(five(), [lambda index: NoReply()])
+    script = ScriptedReplicas(five_replicas_with(), [lambda index: NoReply()])
 
     def turned_away(index):
         script.dead.add(index)
@@ -213,21 +213,21 @@ def test_a_rejected_retry_leaves_an_unanswered_write_in_doubt():
 
 
 def test_a_roll_forward_that_reaches_no_replica_is_in_doubt():
-    script = Scripted(five(), dead={1, 2, 3, 4, 5})
+    script = ScriptedReplicas(five_replicas_with(), dead={1, 2, 3, 4, 5})
     with pytest.raises(InDoubt) as doubt:
         register_over(script).roll_forward(V2)
     assert doubt.value.ask_again == V2
 
 
 def test_an_unanswered_store_is_sent_again_with_the_same_version_and_value():
-    script = Scripted(five(), [lambda index: NoReply()])
+    script = ScriptedReplicas(five_replicas_with(), [lambda index: NoReply()])
     version = register_over(script).write(b"v2")
     assert {held for _, held in script.sent} == {Versioned(version, b"v2")}
     assert len(script.sent) > 5
 
 
 def test_a_store_that_lost_a_race_keeps_the_newer_value():
-    script = Scripted(five())
+    script = ScriptedReplicas(five_replicas_with())
     theirs = Versioned(Version(9, "z"), b"theirs")
 
     def overtaken(index):
@@ -235,47 +235,47 @@ def test_a_store_that_lost_a_race_keeps_the_newer_value():
 
     script.stores = [overtaken]
     register_over(script).write(b"v2")
-    assert script.held == five(theirs)
+    assert script.held == five_replicas_with(theirs)
     assert len(script.sent) == 5
 
 
 def test_a_write_with_w_1_gets_a_version_above_every_completed_write():
     """W = 1, R = 5: the last write may be at any one replica."""
-    script = Scripted({**five(UNWRITTEN), 5: V2})
+    script = ScriptedReplicas({**five_replicas_with(UNWRITTEN), 5: V2})
     assert register_over(script, Quorum(5, 1, 5)).write(b"v3") > V2.version
 
 
 def test_a_write_is_refused_unsent_if_fewer_than_w_replicas_are_alive():
-    script = Scripted(five(), dead={5})
+    script = ScriptedReplicas(five_replicas_with(), dead={5})
     with pytest.raises(TooFewReplicas):
         register_over(script, Quorum(5, 5, 1)).write(b"v2")
     assert script.sent == []
 
 
 def test_a_write_back_counts_only_replicas_that_hold_the_value():
-    script = Scripted({**five(), 1: V2}, dead={4, 5})
+    script = ScriptedReplicas({**five_replicas_with(), 1: V2}, dead={4, 5})
     assert register_over(script).read() == V2
     assert [script.held[index] for index in (1, 2, 3)] == [V2, V2, V2]
 
 
 def test_a_needless_write_back_succeeds_when_only_w_replicas_are_up(monkeypatch):
     monkeypatch.setattr("app.consistency.quorum.needs_write_back", lambda answers, quorum: True)
-    assert register_over(Scripted(five(), dead={4, 5})).read() == V1
+    assert register_over(ScriptedReplicas(five_replicas_with(), dead={4, 5})).read() == V1
 
 
 def test_a_read_whose_write_back_fails_is_in_doubt():
-    script = Scripted({**five(), 1: V2}, [lambda index: Offline("no live host")])
+    script = ScriptedReplicas({**five_replicas_with(), 1: V2}, [lambda index: Offline("no live host")])
     with pytest.raises(InDoubt) as doubt:
         register_over(script).read()
     assert (doubt.value.ask_again, doubt.value.holders) == (V2, (1,))
 
 
 def test_a_replica_with_garbage_does_not_vote():
-    class OneIsGarbage(Scripted):
+    class OneIsGarbage(ScriptedReplicas):
         def read(self, index, deadline):
             return ZnodeValue(b"garbage", 0) if index == 1 else super().read(index, deadline)
 
-    replicas = OneIsGarbage({**five(), 3: V2})
+    replicas = OneIsGarbage({**five_replicas_with(), 3: V2})
     assert register_over(replicas).read() == V2
     with pytest.raises(TooFewReplicas, match="at least 1 is unavailable"):
         Register(replicas, Quorum(5, 1, 5), timeout_s=PATIENCE_S).read()
@@ -286,7 +286,7 @@ def test_a_refusal_counts_only_dead_replicas(quorum, choose, writes):
     indexes = range(1, quorum.n + 1)
     need = max(quorum.r, quorum.w) if writes else quorum.r
     dead = choose.sample(indexes, choose.randint(quorum.n - need + 1, quorum.n))
-    script = Scripted(dict.fromkeys(indexes, V1), dead=dead)
+    script = ScriptedReplicas(dict.fromkeys(indexes, V1), dead=dead)
     register = Register(script, quorum, timeout_s=PATIENCE_S, choose=choose)
     with pytest.raises(TooFewReplicas) as refusal:
         register.write(b"v2") if writes else register.read()
@@ -298,12 +298,12 @@ def test_a_refusal_counts_only_dead_replicas(quorum, choose, writes):
 @pytest.mark.servers("simulated")  # in virtual time, the other replicas always reply before the deadline
 @pytest.mark.usefixtures("ensemble")
 def test_a_refusal_at_the_deadline_counts_the_silent_replicas():
-    class OneIsSilent(Scripted):
+    class OneIsSilent(ScriptedReplicas):
         def read(self, index, deadline):
             eventlet.sleep(60 if index == 1 else 0)
             return super().read(index, deadline)
 
-    register = register_over(OneIsSilent(five(), dead={4, 5}), timeout_s=0.5)
+    register = register_over(OneIsSilent(five_replicas_with(), dead={4, 5}), timeout_s=0.5)
     with pytest.raises(TooFewReplicas, match=r"2 responded, 2 unavailable.* 1 did not respond"):
         register.read()
     register.close()
@@ -312,14 +312,14 @@ def test_a_refusal_at_the_deadline_counts_the_silent_replicas():
 def test_a_replica_with_a_pending_request_is_asked_last():
     asked = []
 
-    class OneIsStuck(Scripted):
+    class OneIsStuck(ScriptedReplicas):
         def read(self, index, deadline):
             asked.append(index)
             while index == 1 and not deadline.passed:
                 eventlet.sleep(0.01)
             return super().read(index, deadline)
 
-    register = register_over(OneIsStuck(five()))
+    register = register_over(OneIsStuck(five_replicas_with()))
     assert register.read() == V1
     asked.clear()
     assert register.read() == V1
@@ -328,14 +328,14 @@ def test_a_replica_with_a_pending_request_is_asked_last():
 
 
 def test_many_callers_can_read_concurrently():
-    script = Scripted(five())
+    script = ScriptedReplicas(five_replicas_with())
     register = register_over(script)
     threads = [eventlet.spawn(register.read) for _ in range(200)]
     assert [thread.wait() for thread in threads] == [V1] * 200
 
 
 def test_an_oversized_value_is_refused_before_any_request():
-    script = Scripted(five(), dead=range(1, 6))
+    script = ScriptedReplicas(five_replicas_with(), dead=range(1, 6))
     with pytest.raises(Refused, match="limit"):
         register_over(script).write(b"x" * (zk.MAX_ZNODE_BYTES + 1))
 
@@ -354,7 +354,9 @@ def test_reads_match_the_diagrams_in_quorum_reads_txt(case):
         for index, (_, value, number, letter) in enumerate(replicas, 1)
     }
     w, r = map(int, re.findall(r"=(\d)", answer))
-    script = Scripted(held, dead=[index for index, replica in enumerate(replicas, 1) if not replica[0]])
+    script = ScriptedReplicas(
+        held, dead=[index for index, replica in enumerate(replicas, 1) if not replica[0]]
+    )
     try:
         value = register_over(script, Quorum(len(held), w, r, weak=True)).read().value.decode()
         outcome = f"brings {value} to {w} replicas, then returns it" if script.sent else f"returns {value}"

@@ -20,7 +20,7 @@ from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.zookeeper import client as zk, paths
 from lab.console import print_to_stderr
 from lab.workers import Workers
-from tests.app.demo.playing import SCRIPTS, Played, play, roots
+from tests.app.demo.playing import SCRIPTS, FinishedDemo, demo_root_znodes, run_demo
 from tests.app.worker.forked_workers import WORKER, ForkingDirectory
 from tests.commands import surroundings
 from tests.conftest import ROOT, laboratory, listening, until, visit
@@ -30,7 +30,7 @@ from tests.conftest import ROOT, laboratory, listening, until, visit
 class DefaultRun:
     """A demo run with default options, its history, and the roots that it left in ZooKeeper."""
 
-    played: Played
+    played: FinishedDemo
     history: History
     left_in_zookeeper: set[str]
 
@@ -53,7 +53,9 @@ def simulate():
                 print(json.dumps([folder, SCRIPTS.get(demo, demo), *options]), file=parent.stdin, flush=True)
                 status = int(parent.stdout.readline())
                 out, err = (Path(folder, name).read_text(encoding="utf-8") for name in ("out", "err"))
-                return Played(demo, status, out, err, list(map(str, own.iterdir())), time.monotonic() - began)
+                return FinishedDemo(
+                    demo, status, out, err, list(map(str, own.iterdir())), time.monotonic() - began
+                )
 
         yield play
         parent.stdin.close()
@@ -72,12 +74,12 @@ def default_run(request, simulate, tmp_path_factory):
         else:
             ensemble = request.getfixturevalue("ensemble")
             zookeeper = {"ZK_HOSTS": ensemble.hosts, "LAB_CONTROL": ensemble.control or ""}
-            before = roots(ensemble.hosts)
-            played = play(demo, "--history", str(file), zookeeper=zookeeper)
+            before = demo_root_znodes(ensemble.hosts)
+            played = run_demo(demo, "--history", str(file), zookeeper=zookeeper)
             # A stall of the machine repeated an act or prevented a verdict, so run the demo once more.
             if played.status == IN_DOUBT or (played.status == 0 and "(disturbed: " in played.stdout):
-                played = play(demo, "--history", str(file), zookeeper=zookeeper)
-            left = {root for root in roots(ensemble.hosts) - before if root.startswith(f"{demo}-")}
+                played = run_demo(demo, "--history", str(file), zookeeper=zookeeper)
+            left = {root for root in demo_root_znodes(ensemble.hosts) - before if root.startswith(f"{demo}-")}
         return DefaultRun(played, read_history(file.read_text(encoding="utf-8").splitlines()), left)
 
     return run
@@ -104,7 +106,7 @@ def single_server(laboratory_of_one):
     yield laboratory_of_one
     laboratory_of_one.servers.mend()
     with visit(laboratory_of_one.hosts) as client:
-        for root in roots(laboratory_of_one.hosts):
+        for root in demo_root_znodes(laboratory_of_one.hosts):
             remove_tree(client, f"{paths.DEMOS}/{root}", zk.Deadline(20))
 
 

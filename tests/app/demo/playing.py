@@ -50,7 +50,7 @@ _ENDINGS = ("One run can miss", "The NOTES line", "NOTES ", "VERDICT ")
 
 
 @dataclass(frozen=True)
-class Played:
+class FinishedDemo:
     """The result of a finished demo run.
 
     Attributes:
@@ -130,7 +130,7 @@ def acts_in(text):
     return ["\n".join(act).rstrip().splitlines() for act in acts]
 
 
-class Playing:
+class RunningDemo:
     """A running demo. As a context manager it removes the run's processes and files on exit.
 
     Args:
@@ -234,7 +234,7 @@ class Playing:
             pytest.fail(f"{self.demo} still ran after {within_s:g} s:\n{self.stdout}\n{self.stderr}")
         seconds = time.monotonic() - self._began
         self._drain()
-        return Played(self.demo, status, self.stdout, self.stderr, self.left(), seconds)
+        return FinishedDemo(self.demo, status, self.stdout, self.stderr, self.left(), seconds)
 
     def left(self):
         """Return the files and processes of this run that exist now."""
@@ -255,21 +255,21 @@ class Playing:
         return self.process.stdin is not None
 
 
-def play(demo, *options, zookeeper, within_s=RUN_S):
+def run_demo(demo, *options, zookeeper, within_s=RUN_S):
     """Run a demo to its end, and return the result."""
-    with Playing(demo, *options, zookeeper=zookeeper) as playing:
+    with RunningDemo(demo, *options, zookeeper=zookeeper) as playing:
         return playing.finish(within_s)
 
 
-def simulated(demo, *options, seed=5):
+def run_simulated(demo, *options, seed=5):
     """Run a demo on simulated servers, which gives the same acts and verdicts in a second or two."""
-    return play(demo, "--simulated", "--seed", str(seed), *options, zookeeper={})
+    return run_demo(demo, "--simulated", "--seed", str(seed), *options, zookeeper={})
 
 
-def play_at_once(runs, zookeeper, within_s=RUN_S):
+def run_concurrently(runs, zookeeper, within_s=RUN_S):
     """Run several demos concurrently, each given as (demo, *options). Return the results in order."""
     with ExitStack() as closing_all:
-        playing = [closing_all.enter_context(Playing(*run, zookeeper=zookeeper)) for run in runs]
+        playing = [closing_all.enter_context(RunningDemo(*run, zookeeper=zookeeper)) for run in runs]
         return [process.finish(within_s) for process in playing]
 
 
@@ -285,7 +285,7 @@ def _end_all(mark):
             os.kill(pid, signal.SIGKILL)
 
 
-def roots(hosts):
+def demo_root_znodes(hosts):
     """Return the names of the children of ``/demos``."""
     with visit(hosts) as client:
         zk.ensure(client, (paths.DEMOS,), zk.Deadline(10))

@@ -95,7 +95,7 @@ def test_the_steps_of_primary_backup_name_existing_methods():
 
 
 @pytest.fixture
-def edited(tmp_path):
+def edit_tour(tmp_path):
     """Return a function that writes the quorum tour with one text replaced, and returns the path."""
     return partial(edited_tour, tmp_path, "hard")
 
@@ -122,19 +122,19 @@ def test_the_act_that_calls_the_edited_functions_is_skipped_with_the_usual_sizes
     assert "Act 3 is skipped" in played.stdout
 
 
-def test_a_bug_in_quorum_read_is_a_violation(edited, simulate):
-    played = simulate(edited("quorum.newest(answers.values())", "answers[1]"), "--acts", "3")
+def test_a_bug_in_quorum_read_is_a_violation(edit_tour, simulate):
+    played = simulate(edit_tour("quorum.newest(answers.values())", "answers[1]"), "--acts", "3")
     assert played.status == 1, str(played)
 
 
-def test_a_quorum_read_without_the_write_back_is_a_violation(edited, simulate):
-    played = simulate(edited("quorum.needs_write_back(answers, sizes)", "False"), "--acts", "3")
+def test_a_quorum_read_without_the_write_back_is_a_violation(edit_tour, simulate):
+    played = simulate(edit_tour("quorum.needs_write_back(answers, sizes)", "False"), "--acts", "3")
     assert (played.status, "had already read" in played.verdict) == (1, True), str(played)
 
 
 @pytest.mark.parametrize(("result", "status"), [("newest.value.decode()", 0), ("None", 1), ("newest", 2)])
-def test_another_result_of_quorum_read_causes_no_traceback(result, status, edited, simulate):
-    played = simulate(edited("return newest.value", f"return {result}"), "--acts", "3")
+def test_another_result_of_quorum_read_causes_no_traceback(result, status, edit_tour, simulate):
+    played = simulate(edit_tour("return newest.value", f"return {result}"), "--acts", "3")
     assert (played.status, "Traceback" in played.stderr) == (status, False), str(played)
 
 

@@ -7,14 +7,14 @@ from functools import partial
 import pytest
 
 from app.zookeeper import client as zk
-from tests.app.demo.playing import DEMOS, SCRIPTS, assert_one_line, play
+from tests.app.demo.playing import DEMOS, SCRIPTS, assert_one_line, run_demo
 from tests.conftest import nobody_listens
 
 USAGE, UNREACHABLE = 2, 3
 
 
 @pytest.fixture
-def ended(monkeypatch, capsys):
+def run_main(monkeypatch, capsys):
     """Return a function that calls a demo's main, expects no stdout, and returns the status and stderr."""
     monkeypatch.setattr("logging.basicConfig", lambda **_: None)
 
@@ -30,27 +30,27 @@ def ended(monkeypatch, capsys):
 
 @pytest.mark.parametrize("option", ["--history", "--timeline"])
 @pytest.mark.parametrize("where", ["no-such-folder/file", "."])
-def test_an_unwritable_file_is_refused_before_anything_runs(option, where, ended, tmp_path):
-    status, stderr = ended("easy", option, str(tmp_path / where))
+def test_an_unwritable_file_is_refused_before_anything_runs(option, where, run_main, tmp_path):
+    status, stderr = run_main("easy", option, str(tmp_path / where))
     assert status == USAGE
     assert_one_line(stderr, option, str(tmp_path / where), "choose another file")
 
 
 @pytest.mark.parametrize("hosts", ["nonsense", "host:99999", "127.0.0.1:1,"])
-def test_malformed_zk_hosts_are_refused(hosts, ended):
-    status, stderr = ended("medium", hosts=hosts)
+def test_malformed_zk_hosts_are_refused(hosts, run_main):
+    status, stderr = run_main("medium", hosts=hosts)
     assert status == USAGE
     assert_one_line(stderr, "ZK_HOSTS", "host:port", "for example")
 
 
-def test_missing_zk_hosts_outside_a_cluster_names_the_remedy(ended):
+def test_missing_zk_hosts_outside_a_cluster_names_the_remedy(run_main):
     try:
         socket.getaddrinfo("zookeeper", None)
     except OSError:
         pass
     else:
         pytest.skip("here the name 'zookeeper' is known, as in a cluster")
-    status, stderr = ended("easy", hosts="")
+    status, stderr = run_main("easy", hosts="")
     assert status == UNREACHABLE
     assert_one_line(stderr, "'zookeeper'", "ZK_HOSTS=host:port", "make demo")
 
@@ -59,19 +59,19 @@ def test_missing_zk_hosts_outside_a_cluster_names_the_remedy(ended):
 def test_connecting_to_a_closed_port_gives_up_within_ten_seconds():
     """The test checks the wait that the demo reports, because a busy machine adds to the real time."""
     with nobody_listens() as port:
-        played = play("hard", zookeeper={"ZK_HOSTS": f"127.0.0.1:{port}"})
+        played = run_demo("hard", zookeeper={"ZK_HOSTS": f"127.0.0.1:{port}"})
     assert (played.status, played.stdout, played.left) == (UNREACHABLE, "", [])
     expected = (f"127.0.0.1:{port}", "did not answer within 7 s", "`unset ZK_HOSTS`", "`make demo`")
     assert_one_line(played.stderr, *expected)
 
 
 @pytest.mark.parametrize("demo", DEMOS)
-def test_a_failed_start_writes_no_timeline_and_keeps_an_earlier_one(demo, ended, tmp_path, monkeypatch):
+def test_a_failed_start_writes_no_timeline_and_keeps_an_earlier_one(demo, run_main, tmp_path, monkeypatch):
     monkeypatch.setattr(zk, "connect", partial(zk.connect, deadline_s=0.2))
     new, old = tmp_path / "new.html", tmp_path / "old.html"
     old.write_text("of an earlier run")
     for file in (new, old):
-        status, stderr = ended(demo, "--json", "--timeline", str(file))
+        status, stderr = run_main(demo, "--json", "--timeline", str(file))
         assert status == UNREACHABLE
         assert_one_line(stderr, SCRIPTS[demo], "did not answer")
     assert not new.exists()

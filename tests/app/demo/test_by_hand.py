@@ -38,7 +38,7 @@ PROMPT = """
 
 
 @pytest.fixture
-def plain(ensemble, monkeypatch, tmp_path):
+def plain_client(ensemble, monkeypatch, tmp_path):
     """Yield a kazoo client with the default threading handler, in an empty chroot."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(easy, "global_app_config", dict(INITIAL))
@@ -54,117 +54,119 @@ def plain(ensemble, monkeypatch, tmp_path):
         remove_tree(root, place.chroot, zk.Deadline(20))
 
 
-def test_a_quorum_write_is_read_back_and_calls_leave_only_their_data(plain, ensemble):
+def test_a_quorum_write_is_read_back_and_calls_leave_only_their_data(plain_client, ensemble):
     with pytest.raises(TooFewReplicas, match="never created"):
-        hard.quorum_read("obj", client=plain)
-    assert hard.quorum_write(b"x", "obj", client=plain) is True
-    assert hard.quorum_read("obj", client=plain) == b"x"
-    plain.sync("/")  # the hosts wrote through other sessions
-    assert sorted(plain.get_children("/objects/obj")) == [f"replica_{i}" for i in range(1, 6)]
-    assert plain.get_children("/hosts") == [], "the hosts end with the call"
-    before = znodes_below(ensemble.hosts, plain.chroot)
-    hard.quorum_read("obj", client=plain)
-    easy.master_push_update(client=plain)
-    new = znodes_below(ensemble.hosts, plain.chroot) - before
-    assert new == {f"{plain.chroot}/config", f"{plain.chroot}/config/mapreduce_params"}
+        hard.quorum_read("obj", client=plain_client)
+    assert hard.quorum_write(b"x", "obj", client=plain_client) is True
+    assert hard.quorum_read("obj", client=plain_client) == b"x"
+    plain_client.sync("/")  # the hosts wrote through other sessions
+    assert sorted(plain_client.get_children("/objects/obj")) == [f"replica_{i}" for i in range(1, 6)]
+    assert plain_client.get_children("/hosts") == [], "the hosts end with the call"
+    before = znodes_below(ensemble.hosts, plain_client.chroot)
+    hard.quorum_read("obj", client=plain_client)
+    easy.master_push_update(client=plain_client)
+    new = znodes_below(ensemble.hosts, plain_client.chroot) - before
+    assert new == {f"{plain_client.chroot}/config", f"{plain_client.chroot}/config/mapreduce_params"}
 
 
-def test_a_call_starts_no_hosts_if_a_replica_already_has_one(plain):
-    with by_hand.session(plain) as own:
+def test_a_call_starts_no_hosts_if_a_replica_already_has_one(plain_client):
+    with by_hand.session(plain_client) as own:
         host = ReplicaHost(own, 1, "host-1")
         host.start()
-        eventually(lambda: plain.exists("/hosts/1"))
+        eventually(lambda: plain_client.exists("/hosts/1"))
         with pytest.raises(TooFewReplicas):
-            hard.quorum_write(b"x", "obj", client=plain)
+            hard.quorum_write(b"x", "obj", client=plain_client)
         host.stop()
 
 
-def test_a_synchronous_write_persists_on_two_disks(plain):
+def test_a_synchronous_write_persists_on_two_disks(plain_client):
     for payload in ("a payload", b"\xff"):
-        answer = medium.master_synchronous_write(payload, client=plain)
-        plain.sync("/")  # the primary and the backup wrote through other sessions
+        answer = medium.master_synchronous_write(payload, client=plain_client)
+        plain_client.sync("/")  # the primary and the backup wrote through other sessions
         stored = payload.encode() if isinstance(payload, str) else payload
         assert answer["status"] == "success"
-        assert plain.exists(f"/jobs/{answer['job_id']}/backup_ack")
+        assert plain_client.exists(f"/jobs/{answer['job_id']}/backup_ack")
         for name in ("node-1", "node-2"):
             assert by_hand.disk(name).load(answer["job_id"], sha256(stored)) == stored
-    assert plain.get_children("/election") == [], "the pair ends with the call"
+    assert plain_client.get_children("/election") == [], "the pair ends with the call"
 
 
-def test_synchronous_writes_with_a_client_of_this_project_leave_no_seats(plain):
-    with by_hand.session(plain) as own:
-        for client in (own, own, plain):
+def test_synchronous_writes_with_a_client_of_this_project_leave_no_seats(plain_client):
+    with by_hand.session(plain_client) as own:
+        for client in (own, own, plain_client):
             assert medium.master_synchronous_write("a payload", client=client)["status"] == "success"
-        plain.sync("/")
-        assert plain.get_children("/election") == []
+        plain_client.sync("/")
+        assert plain_client.get_children("/election") == []
 
 
-def test_the_refusal_names_the_first_candidate_as_the_master(plain, monkeypatch):
+def test_the_refusal_names_the_first_candidate_as_the_master(plain_client, monkeypatch):
     seats = ["worker-1~a~0000000009", "worker-3~a~0000000002", "worker-4~a~0000000005"]
     monkeypatch.setattr(by_hand, "_child_names", lambda client, path: seats)  # ZooKeeper keeps no order
     with pytest.raises(Refused, match="master worker-3 "):
-        medium.master_synchronous_write("a payload", client=plain)
+        medium.master_synchronous_write("a payload", client=plain_client)
 
 
-def test_a_synchronous_write_is_refused_while_another_primary_is_active(plain, tmp_path):
-    with by_hand.session(plain) as own:
+def test_a_synchronous_write_is_refused_while_another_primary_is_active(plain_client, tmp_path):
+    with by_hand.session(plain_client) as own:
         member = Member(own, "worker-1", Disk(tmp_path / "worker-1"))
         member.start()
         eventually(lambda: member.primary is not None)
         with pytest.raises(Refused, match="worker-1"):
-            medium.master_synchronous_write("a payload", client=plain)
-        medium.backup_replication_listener(["job-1"], client=plain)  # the pair has a backup of its own
-        plain.sync("/")
-        assert len(plain.get_children("/election")) == 1
+            medium.master_synchronous_write("a payload", client=plain_client)
+        medium.backup_replication_listener(["job-1"], client=plain_client)  # the pair has a backup of its own
+        plain_client.sync("/")
+        assert len(plain_client.get_children("/election")) == 1
         member.stop()
 
 
-def test_the_listener_acknowledges_from_kazoos_own_watch(plain):
+def test_the_listener_acknowledges_from_kazoos_own_watch(plain_client):
     def listen(children):
-        medium.backup_replication_listener(children, client=plain)
+        medium.backup_replication_listener(children, client=plain_client)
 
-    plain.ensure_path("/jobs")
-    plain.ChildrenWatch("/jobs", listen)
-    plain.create("/jobs/job-1", b"as the notes' master does")
-    eventually(lambda: plain.exists("/jobs/job-1/backup_ack"), what="there is an ACK")
+    plain_client.ensure_path("/jobs")
+    plain_client.ChildrenWatch("/jobs", listen)
+    plain_client.create("/jobs/job-1", b"as the notes' master does")
+    eventually(lambda: plain_client.exists("/jobs/job-1/backup_ack"), what="there is an ACK")
     assert by_hand.disk("backup").load("job-1", sha256(b"as the notes' master does"))
 
 
-def test_a_pushed_update_reaches_the_watch_and_invalid_data_is_ignored(plain, caplog):
-    plain.DataWatch("/config/mapreduce_params", easy.watch_global_config)
+def test_a_pushed_update_reaches_the_watch_and_invalid_data_is_ignored(plain_client, caplog):
+    plain_client.DataWatch("/config/mapreduce_params", easy.watch_global_config)
     assert easy.global_app_config == INITIAL
-    assert easy.master_push_update(client=plain).value == {"chunk_size": 2048}
+    assert easy.master_push_update(client=plain_client).value == {"chunk_size": 2048}
     eventually(lambda: easy.global_app_config == {"chunk_size": 2048})
-    plain.set("/config/mapreduce_params", easy.MALICIOUS_CODE)
+    plain_client.set("/config/mapreduce_params", easy.MALICIOUS_CODE)
     eventually(lambda: "the last good configuration is kept" in caplog.text)
     assert easy.global_app_config == {"chunk_size": 2048}
 
 
 @pytest.mark.slow
-def test_quorum_calls_from_several_threads_all_succeed(plain):
+def test_quorum_calls_from_several_threads_all_succeed(plain_client):
     def write_and_read(number):
-        hard.quorum_write(f"value {number}", f"object-{number}", client=plain)
-        return hard.quorum_read(f"object-{number}", client=plain)
+        hard.quorum_write(f"value {number}", f"object-{number}", client=plain_client)
+        return hard.quorum_read(f"object-{number}", client=plain_client)
 
     with ThreadPoolExecutor(4) as pool:
         assert list(pool.map(write_and_read, range(6))) == [b"value %d" % number for number in range(6)]
 
 
 @pytest.mark.slow
-def test_synchronous_writes_from_several_threads_all_succeed(plain):
+def test_synchronous_writes_from_several_threads_all_succeed(plain_client):
     with ThreadPoolExecutor(3) as pool:
-        results = list(pool.map(lambda text: medium.master_synchronous_write(text, client=plain), "abc"))
+        results = list(
+            pool.map(lambda text: medium.master_synchronous_write(text, client=plain_client), "abc")
+        )
     assert [result["status"] for result in results] == ["success"] * 3
 
 
 @pytest.mark.slow
-def test_a_call_from_a_thread_leaves_the_thread_pool_to_the_main_thread(plain, ensemble):
+def test_a_call_from_a_thread_leaves_the_thread_pool_to_the_main_thread(plain_client, ensemble):
     program = f"""
         from concurrent.futures import ThreadPoolExecutor
         from demo_medium_primary_backup import master_synchronous_write
         from eventlet import Timeout, tpool
         from kazoo.client import KazooClient
-        client = KazooClient("{ensemble.hosts}{plain.chroot}")
+        client = KazooClient("{ensemble.hosts}{plain_client.chroot}")
         with ThreadPoolExecutor(1) as pool:
             pool.submit(master_synchronous_write, "a", client=client).result()
         with Timeout(60):
@@ -174,62 +176,64 @@ def test_a_call_from_a_thread_leaves_the_thread_pool_to_the_main_thread(plain, e
     assert process.stdout == "7\n", process.stderr
 
 
-def test_a_call_is_refused_when_the_lock_holder_is_stuck(plain):
-    with by_hand.session(plain) as holder, by_hand.session(plain) as waiter:
+def test_a_call_is_refused_when_the_lock_holder_is_stuck(plain_client):
+    with by_hand.session(plain_client) as holder, by_hand.session(plain_client) as waiter:
         acquire_for_session(holder, "example", 20)
         with pytest.raises(Refused):
             acquire_for_session(waiter, "example", 0.2)
 
 
-def test_a_list_of_callers_clients_gets_hosts(plain):
-    hard.quorum_write(b"x", "obj", client=[plain] * 5)
-    assert hard.quorum_read("obj", client=[plain] * 5) == b"x"
+def test_a_list_of_callers_clients_gets_hosts(plain_client):
+    hard.quorum_write(b"x", "obj", client=[plain_client] * 5)
+    assert hard.quorum_read("obj", client=[plain_client] * 5) == b"x"
 
 
-def test_a_client_on_kazoos_eventlet_handler_gets_hosts(plain, ensemble):
-    green = KazooClient(ensemble.hosts + plain.chroot, handler=SequentialEventletHandler())
+def test_a_client_on_kazoos_eventlet_handler_gets_hosts(plain_client, ensemble):
+    green = KazooClient(ensemble.hosts + plain_client.chroot, handler=SequentialEventletHandler())
     assert hard.quorum_write(b"x", "obj", client=green)
 
 
-def test_a_missing_chroot_of_two_levels_is_created(plain, ensemble):
-    hard.quorum_write(b"x", "obj", client=KazooClient(f"{ensemble.hosts}{plain.chroot}/course/group"))
-    plain.sync("/")
-    assert plain.exists("/course/group/objects/obj")
+def test_a_missing_chroot_of_two_levels_is_created(plain_client, ensemble):
+    hard.quorum_write(b"x", "obj", client=KazooClient(f"{ensemble.hosts}{plain_client.chroot}/course/group"))
+    plain_client.sync("/")
+    assert plain_client.exists("/course/group/objects/obj")
 
 
 @pytest.mark.parametrize("chroot", ["/course/group", "/course/group/"])
-def test_a_chroot_in_zk_hosts_is_used_and_created(chroot, plain, ensemble, monkeypatch):
-    monkeypatch.setenv("ZK_HOSTS", ensemble.hosts + plain.chroot + chroot)
+def test_a_chroot_in_zk_hosts_is_used_and_created(chroot, plain_client, ensemble, monkeypatch):
+    monkeypatch.setenv("ZK_HOSTS", ensemble.hosts + plain_client.chroot + chroot)
     hard.quorum_write(b"x", "obj")
-    plain.sync("/")
-    assert plain.exists("/course/group/objects/obj")
+    plain_client.sync("/")
+    assert plain_client.exists("/course/group/objects/obj")
 
 
-def test_new_znodes_get_the_clients_access_list_and_existing_ones_keep_theirs(plain, ensemble):
+def test_new_znodes_get_the_clients_access_list_and_existing_ones_keep_theirs(plain_client, ensemble):
     # Everybody may read and delete, so that the fixture can clean up. Only the login may write.
     acl = [
         ACL(Permissions.ALL, Id("auth", "")),
         ACL(Permissions.READ | Permissions.DELETE, Id("world", "anyone")),
     ]
     client = KazooClient(
-        ensemble.hosts + plain.chroot, auth_data=[("digest", "student_a:x")], default_acl=acl
+        ensemble.hosts + plain_client.chroot, auth_data=[("digest", "student_a:x")], default_acl=acl
     )
     hard.quorum_write(b"x", "obj", client=client)
-    plain.sync("/")
+    plain_client.sync("/")
     for path in ("/epoch", "/hosts", "/objects/obj", "/objects/obj/replica_1"):
-        writers = {entry.id.scheme for entry in plain.get_acls(path)[0] if entry.perms & Permissions.WRITE}
+        writers = {
+            entry.id.scheme for entry in plain_client.get_acls(path)[0] if entry.perms & Permissions.WRITE
+        }
         assert writers == {"digest"}, path
-    assert plain.get_acls("/")[0] == OPEN_ACL_UNSAFE
+    assert plain_client.get_acls("/")[0] == OPEN_ACL_UNSAFE
 
 
 @pytest.mark.parametrize("payload", [[2, 7], 5, None])
-def test_a_payload_of_the_wrong_type_creates_nothing(plain, payload):
+def test_a_payload_of_the_wrong_type_creates_nothing(plain_client, payload):
     with pytest.raises(TypeError):
-        hard.quorum_write(payload, "obj", client=plain)
+        hard.quorum_write(payload, "obj", client=plain_client)
     with pytest.raises(TypeError):
-        medium.master_synchronous_write(payload, client=plain)
-    plain.sync("/")
-    assert plain.get_children("/") == []
+        medium.master_synchronous_write(payload, client=plain_client)
+    plain_client.sync("/")
+    assert plain_client.get_children("/") == []
 
 
 @pytest.mark.slow

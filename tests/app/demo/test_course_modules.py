@@ -48,7 +48,7 @@ def own_folder(tmp_path):
     return tmp_path
 
 
-def last_line(folder, *words):
+def last_output_line(folder, *words):
     """Run a module of the project in a folder outside it, and return the last line of its output."""
     process = python("-m", *words, cwd=folder, env=surroundings() | {"PYTHONPATH": str(ROOT)})
     assert process.stdout, str(process)
@@ -57,26 +57,26 @@ def last_line(folder, *words):
 
 @pytest.mark.slow
 def test_the_demo_of_a_module_in_any_folder_holds(own_folder):
-    assert last_line(own_folder, "lab", "demo", "guests", "--simulated", "--seed", "1").startswith(
+    assert last_output_line(own_folder, "lab", "demo", "guests", "--simulated", "--seed", "1").startswith(
         "VERDICT held: "
     )
 
 
 @pytest.mark.slow
 def test_the_workload_of_a_module_in_any_folder_holds(own_folder):
-    verdict = last_line(own_folder, "proof", "simulate", "--world", "guests", "--seeds", "3")
+    verdict = last_output_line(own_folder, "proof", "simulate", "--world", "guests", "--seeds", "3")
     assert verdict.startswith("VERDICT held: ")
 
 
 @pytest.mark.slow
 def test_the_mutant_of_a_module_in_any_folder_is_killed(own_folder):
     (own_folder / "try_mutant.py").write_text(TRY_MUTANT, encoding="utf-8")
-    assert last_line(own_folder, "try_mutant") == "killed"
+    assert last_output_line(own_folder, "try_mutant") == "killed"
 
 
 @pytest.mark.slow
 def test_the_starter_of_a_module_in_any_folder_gets_no_points(own_folder):
-    assert "SCORE 0 of 100" in last_line(own_folder, "homework", "guests")
+    assert "SCORE 0 of 100" in last_output_line(own_folder, "homework", "guests")
 
 
 @pytest.mark.slow
@@ -84,7 +84,7 @@ def test_the_solution_of_a_module_in_any_folder_gets_full_marks(own_folder):
     (own_folder / "guests.py").write_bytes((own_folder / "guest_list.py").read_bytes())
     cases = own_folder / "guests_cases.py"
     cases.write_text(re.sub(r"seeds=\d+", "seeds=1", cases.read_text("utf-8")), encoding="utf-8")
-    assert last_line(own_folder, "homework", "guests") == "SCORE 100 of 100: all steps passed"
+    assert last_output_line(own_folder, "homework", "guests") == "SCORE 100 of 100: all steps passed"
 
 
 def test_naive_commit_loses_money_and_two_phase_commit_holds_but_blocks():

@@ -11,7 +11,7 @@ from app.demo import run_root as run_of_a_demo
 from app.demo.client_processes import ClientProcess, RegisterWorkload
 from app.errors import InDoubt
 from app.zookeeper import client as zk, paths
-from tests.app.demo.playing import ONLY_THE_LOAD, Playing, roots
+from tests.app.demo.playing import ONLY_THE_LOAD, RunningDemo, demo_root_znodes
 from tests.conftest import until, visit
 
 pytestmark = pytest.mark.slow
@@ -31,40 +31,40 @@ ENDLESS = ("--operations", "100000")
 )
 def test_a_signal_ends_a_run_and_leaves_nothing(demo, number, where, single_server):
     acts = ("--protocol", "full") if where.startswith("Act") else ONLY_THE_LOAD[demo]
-    with Playing(demo, *acts, *ENDLESS, zookeeper=single_server.zookeeper) as playing:
+    with RunningDemo(demo, *acts, *ENDLESS, zookeeper=single_server.zookeeper) as playing:
         playing.wait_for(where)
         time.sleep(1.0)
-        (root,) = roots(single_server.hosts)
+        (root,) = demo_root_znodes(single_server.hosts)
         assert root.startswith(f"{demo}-")
         playing.send(number)
         assert_interrupted(playing.finish())
-    assert roots(single_server.hosts) == set()
+    assert demo_root_znodes(single_server.hosts) == set()
 
 
 def test_ctrl_c_while_waiting_for_enter_leaves_nothing(single_server):
-    with Playing("easy", "--step", zookeeper=single_server.zookeeper, talkative=True) as playing:
+    with RunningDemo("easy", "--step", zookeeper=single_server.zookeeper, talkative=True) as playing:
         playing.wait_for("[Enter]")
-        (root,) = roots(single_server.hosts)
+        (root,) = demo_root_znodes(single_server.hosts)
         assert root.startswith("easy-")
         playing.send(signal.SIGINT)
         assert_interrupted(playing.finish())
-    assert roots(single_server.hosts) == set()
+    assert demo_root_znodes(single_server.hosts) == set()
 
 
 def test_a_second_ctrl_c_also_leaves_nothing(single_server):
-    with Playing("hard", *ONLY_THE_LOAD["hard"], *ENDLESS, zookeeper=single_server.zookeeper) as playing:
+    with RunningDemo("hard", *ONLY_THE_LOAD["hard"], *ENDLESS, zookeeper=single_server.zookeeper) as playing:
         playing.wait_for_the_load()
         playing.send(signal.SIGINT)
         time.sleep(0.2)  # two simultaneous signals would be merged
         playing.send(signal.SIGINT)
         played = playing.finish()
     assert_interrupted(played)
-    assert roots(single_server.hosts) == set()
+    assert demo_root_znodes(single_server.hosts) == set()
 
 
 @pytest.mark.linux("/proc")
 def test_ctrl_c_before_zookeeper_has_answered_ends_at_once():
-    with Playing("easy", zookeeper={"ZK_HOSTS": "127.0.0.1:1"}) as playing:
+    with RunningDemo("easy", zookeeper={"ZK_HOSTS": "127.0.0.1:1"}) as playing:
         until(lambda: catches_ctrl_c(playing.process.pid), lambda: "no handler of its own")
         playing.send(signal.SIGINT)
         assert_interrupted(playing.finish())
@@ -73,15 +73,15 @@ def test_ctrl_c_before_zookeeper_has_answered_ends_at_once():
 def test_a_killed_runs_root_is_swept_once_it_is_ownerless_and_old(single_server, monkeypatch):
     mine = f"{paths.DEMOS}/later"
     monkeypatch.setattr(run_of_a_demo, "ORPHANED_AFTER_S", 0.0)
-    with Playing("hard", *ONLY_THE_LOAD["hard"], *ENDLESS, zookeeper=single_server.zookeeper) as playing:
+    with RunningDemo("hard", *ONLY_THE_LOAD["hard"], *ENDLESS, zookeeper=single_server.zookeeper) as playing:
         playing.wait_for_the_load()
-        (root,) = (f"{paths.DEMOS}/{name}" for name in roots(single_server.hosts))
+        (root,) = (f"{paths.DEMOS}/{name}" for name in demo_root_znodes(single_server.hosts))
         with visit(single_server.hosts) as client:
             zk.ensure(client, (mine,), zk.Deadline(20))
             assert run_of_a_demo.remove_orphaned_roots(client, mine) == []  # it has an owner
         playing.kill()
         playing.process.wait()
-        until(lambda: not processes(playing), lambda: processes(playing))
+        until(lambda: not leftover_processes(playing), lambda: leftover_processes(playing))
 
     with visit(single_server.hosts) as client:
         until(lambda: zk.get(client, root + paths.OWNER, zk.Deadline(20)) is None, lambda: "its owner")
@@ -93,7 +93,7 @@ def test_a_killed_runs_root_is_swept_once_it_is_ownerless_and_old(single_server,
         zk.wait(client.set_async(mine, b"a heartbeat"), zk.Deadline(20))
         assert run_of_a_demo.remove_orphaned_roots(client, mine) == [root]
         run_of_a_demo.remove_tree(client, mine, zk.Deadline(20))
-    assert roots(single_server.hosts) == set()
+    assert demo_root_znodes(single_server.hosts) == set()
 
 
 def assert_interrupted(played):
@@ -103,7 +103,7 @@ def assert_interrupted(played):
     assert played.left == []
 
 
-def processes(playing):
+def leftover_processes(playing):
     return [line for line in playing.left() if not line.startswith(playing.mark)]
 
 

@@ -23,7 +23,7 @@ from app.demo.quorum_replicas import ReplicaSet
 from app.demo.workload import summarize_outcomes
 from app.errors import InDoubt
 from app.lesson.questions import QUESTIONS
-from tests.app.demo.playing import DEMOS, simulated
+from tests.app.demo.playing import DEMOS, run_simulated
 
 # --- easy: two publishers, blind and with a conditional set -------------------------------------------------
 
@@ -35,7 +35,7 @@ def easy(default_run):
 
 def test_blind_publishers_print_the_value_from_before_their_writes(easy):
     ada, bob = re.findall(r"(?:Ada|Bob) reads (\{.*?\})", easy.said_in(2))
-    before = written(easy, "setup", "notes/chunk_size")
+    before = first_write(easy, "setup", "notes/chunk_size")
     assert ast.literal_eval(ada) == ast.literal_eval(bob) == {"chunk_size": before.value}
 
 
@@ -43,26 +43,26 @@ def test_blind_publishers_print_the_value_from_before_their_writes(easy):
 def test_printed_updates_and_final_values_match_the_history(act, protocol, easy):
     output = easy.said_in(act)
     size, reducers = (int(number) for number in re.findall(r"publishes \w+=(\d+)", output))
-    ada = written(easy, "ada", f"{protocol}/chunk_size")
-    bob = written(easy, "bob", f"{protocol}/reducers")
+    ada = first_write(easy, "ada", f"{protocol}/chunk_size")
+    bob = first_write(easy, "bob", f"{protocol}/reducers")
     assert (size, reducers) == (ada.value, bob.value)
     assert ada.outcome == bob.outcome == "ok"
     ended = re.search(r"every replica holds (\{.*?\})", output)
     assert ended
-    ends = ends_of(easy, protocol, after=max(ada.ended_ns, bob.ended_ns))
+    ends = last_values_read(easy, protocol, after=max(ada.ended_ns, bob.ended_ns))
     assert len(ends) == 5
     assert all(end == ast.literal_eval(ended[1]) for end in ends.values()), (ended[0], ends)
     assert ("chunk_size", size) in ast.literal_eval(ended[1]).items() or protocol == "notes"
     assert ("reducers", reducers) in ast.literal_eval(ended[1]).items()
 
 
-def written(run, process, key):
+def first_write(run, process, key):
     """Return the first write of this process to this key."""
     found = writes(run.history.operations)
     return next(write for write in found if (write.process, write.key) == (process, key))
 
 
-def ends_of(run, protocol, after):
+def last_values_read(run, protocol, after):
     """Return the last values that each replica read between the time ``after`` and the next write."""
     operations = run.history.operations
     later = [write.invoked_ns for write in writes(operations) if write.invoked_ns > after]
@@ -129,7 +129,7 @@ def test_the_history_records_which_hosts_answered_each_operation(hard):
 
 def test_the_replicas_named_as_stale_match_the_table():
     """With seed 10, the write reaches replica 2 late, after its host has died."""
-    act = simulated("hard", "--protocol", "full", "--operations", "5", seed=10).acts[2]
+    act = run_simulated("hard", "--protocol", "full", "--operations", "5", seed=10).acts[2]
     output = " ".join(" ".join(act).split())
     (newest,) = re.findall(r"A read returns (purple)", output)
     held = re.findall(r"^    (\d) .* (\S+)$", "\n".join(act), flags=re.M)
@@ -264,7 +264,7 @@ def test_acts_wait_for_the_longest_session_timeout(demo, simulate):
 # --- what --step asks and explains --------------------------------------------------------------------------
 
 
-class Shown:
+class NarratedAct:
     """The text of one act of a ``--step`` run, with the reads and writes of the run's history."""
 
     def __init__(self, act, history):
@@ -286,13 +286,13 @@ class Shown:
         return next(op for op in self.writes if op.outcome == "refused" and op.key.startswith(protocol))
 
 
-def is_lost(act):
+def update_was_lost(act):
     """Return whether Ada's update was lost."""
     ends = ast.literal_eval(re.search(r"every replica holds (\{.*?\})", act.said)[1])
     return act.write(r"Ada publishes chunk_size=(\d+)").value not in ends.values()
 
 
-def is_late(act):
+def update_arrived_late(act):
     """Return whether the cut-off replica read the old value after the update, and later the new one."""
     new, victim = act.write(r"writes chunk_size=(\d+)"), re.search(r"(replica-\d) is cut off", act.said)[1]
     later = [op for op in act.reads if op.process == victim and op.invoked_ns > new.returned_ns]
@@ -300,7 +300,7 @@ def is_late(act):
     return values[0] != new.value and new.value in values
 
 
-def is_newest(act):
+def read_was_newest(act):
     """Return whether the read returned the last value written before it."""
     found = act.write(r"returns (\w+-\d+), which")
     read = next(op for op in act.reads if op.value == found.value)
@@ -309,10 +309,12 @@ def is_newest(act):
 
 # For each question, a check that the run's history agrees with the right answer.
 ANSWERS = {
-    "blind": is_lost,
-    "conditional": lambda act: not is_lost(act) and re.search(r"attempt [12],.* attempt [12]\.", act.said),
+    "blind": update_was_lost,
+    "conditional": lambda act: (
+        not update_was_lost(act) and re.search(r"attempt [12],.* attempt [12]\.", act.said)
+    ),
     "update": lambda act: act.write(r"writes chunk_size=(\d+)").outcome == "ok",
-    "old copy": is_late,
+    "old copy": update_arrived_late,
     "code": lambda act: all(type(op.value) is int for op in act.reads),
     "volatile": lambda act: act.readers(act.refused("notes")) == ["notes-backup"],
     "aborted": lambda act: act.readers(act.refused("full")) == [],
@@ -324,7 +326,7 @@ ANSWERS = {
     "twice": lambda act: len(act.writes) > len({op.key for op in act.writes}) and "twice" in act.said,
     "cut off": lambda act: "successor" in act.readers(act.write(r"reads (order-\d+)")),
     "red, green, blue": lambda act: len(re.findall(r" [123] znode version 2 ", act.said)) == 3,
-    "versions": is_newest,
+    "versions": read_was_newest,
     "two lost": lambda act: len(act.write(r"A read returns (purple)").answered_by) == 3,
     "two writers": lambda act: re.search(r"All three clients read (orange|teal)", act.said),
     "repair": lambda act: act.readers(act.write(r"while it writes (pink)"))[:2] == ["client-2"] * 2,
@@ -341,7 +343,7 @@ ANSWERS = {
 def test_each_act_ends_as_the_answer_to_its_question_predicts(demo, simulate, tmp_path):
     played = simulate(demo, "--step", "--history", str(tmp_path / "history"))
     history = read_history((tmp_path / "history").read_text(encoding="utf-8").splitlines())
-    shown = [Shown(act, history) for act in played.acts]
+    shown = [NarratedAct(act, history) for act in played.acts]
     asked = [
         (name, act)
         for act in shown

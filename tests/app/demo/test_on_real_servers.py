@@ -15,12 +15,12 @@ from tests.app.demo.playing import (
     DEMOS,
     LAST_ACT,
     ONLY_THE_LOAD,
-    Playing,
+    RunningDemo,
     all_held,
-    play,
-    play_at_once,
+    demo_root_znodes,
     processes_of,
-    roots,
+    run_concurrently,
+    run_demo,
 )
 from tests.commands import python, surroundings
 from tests.conftest import leader_of, until, visit
@@ -47,14 +47,14 @@ def test_lab_demo_starts_zookeeper_runs_the_demo_and_cleans_up(tmp_path):
 
 def test_two_concurrent_runs_of_each_demo_all_hold(single_server):
     runs = [(demo, "--operations", "40", "--protocol", "full") for demo in DEMOS] * 2
-    assert all_held(play_at_once(runs, single_server.zookeeper))
-    assert roots(single_server.hosts) == set()
+    assert all_held(run_concurrently(runs, single_server.zookeeper))
+    assert demo_root_znodes(single_server.hosts) == set()
 
 
 def test_a_run_changes_nothing_outside_its_own_root(ensemble, place):
     with visit(ensemble.hosts) as client:
         there = set(client.get_children("/"))
-    played = play("easy", "--operations", "8", "--faults", "none", zookeeper={"ZK_HOSTS": ensemble.hosts})
+    played = run_demo("easy", "--operations", "8", "--faults", "none", zookeeper={"ZK_HOSTS": ensemble.hosts})
     assert played.status == 0, str(played)
     with visit(ensemble.hosts) as client:
         assert set(client.get_children("/")) == there
@@ -73,7 +73,7 @@ def test_the_full_protocol_holds_under_random_faults(ensemble):
     """Faults hit participants and servers, and the clients run in two processes."""
     options = (*ONLY_THE_LOAD["hard"], "--operations", str(OPERATIONS), "--clients", "8", "--seed", SEED)
     servers = {"ZK_HOSTS": ensemble.hosts, "LAB_CONTROL": ensemble.control or ""}
-    played = play("hard", *options, zookeeper=servers)
+    played = run_demo("hard", *options, zookeeper=servers)
     load = " ".join(" ".join(played.acts[-1]).split())  # on one line, however the screen has wrapped it
     ended = re.search(rf"Of {OPERATIONS} operations, (\d+)\D+(\d+)\D+(\d+)", load)
     assert ended, str(played)
@@ -97,7 +97,9 @@ def test_each_load_survives_the_sigkill_of_the_leader(ensemble, servers):
         playing = []
         for demo in DEMOS:
             load = (*ONLY_THE_LOAD[demo], "--operations", operations[demo], "--clients", "2")
-            playing.append(closing.enter_context(Playing(demo, *load, "--faults", "none", "--step", **given)))
+            playing.append(
+                closing.enter_context(RunningDemo(demo, *load, "--faults", "none", "--step", **given))
+            )
         for run in playing:
             run.wait_for("[Enter]")
         leader = leader_of(servers)  # before the loads, since a busy machine may take seconds to say so
@@ -120,21 +122,21 @@ OUTAGE_S = 5
 
 
 @pytest.fixture
-def all_three(single_server):
+def start_all_demos(single_server):
     """Yield a function that starts all three demos at once with the same options."""
     with ExitStack() as closing:
 
         def begin(*options, talkative=False):
             given = {"zookeeper": single_server.zookeeper, "talkative": talkative}
-            return [closing.enter_context(Playing(demo, *options, **given)) for demo in DEMOS]
+            return [closing.enter_context(RunningDemo(demo, *options, **given)) for demo in DEMOS]
 
         yield begin
 
 
-def test_runs_hold_if_all_of_zookeeper_is_away_for_five_seconds(single_server, all_three):
+def test_runs_hold_if_all_of_zookeeper_is_away_for_five_seconds(single_server, start_all_demos):
     """Each demo waits at the question of its third act until the server is down, and then begins the act."""
     options = ("--step", "--protocol", "full", "--faults", "none", "--operations", "40")
-    playing = all_three(*options, talkative=True)
+    playing = start_all_demos(*options, talkative=True)
     for act, times in (("Act 1", 1), ("Act 2", 2)):  # the second asks for a prediction first
         for run in playing:
             run.wait_for(act)
@@ -152,9 +154,9 @@ def test_runs_hold_if_all_of_zookeeper_is_away_for_five_seconds(single_server, a
     assert all_held([run.finish() for run in playing])
 
 
-def test_runs_are_in_doubt_if_zookeeper_does_not_come_back(single_server, all_three):
+def test_runs_are_in_doubt_if_zookeeper_does_not_come_back(single_server, start_all_demos):
     """The demos run concurrently, because each waits thirty seconds before it gives up."""
-    playing = all_three("--operations", "100000")
+    playing = start_all_demos("--operations", "100000")
     for run in playing:
         run.wait_for("Act 3")
     single_server.servers.stop(1)

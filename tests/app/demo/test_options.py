@@ -8,7 +8,7 @@ import time
 import pytest
 
 from app.checker.json_lines import read_history
-from tests.app.demo.playing import FIRST_IS_FAST, ROOT, Playing, acts_in, roots
+from tests.app.demo.playing import FIRST_IS_FAST, ROOT, RunningDemo, acts_in, demo_root_znodes
 
 SMALL_LOAD = ("--operations", "12", "--clients", "3")
 KEYS = {
@@ -22,7 +22,7 @@ def test_the_naive_versions_witness_is_in_the_json_and_the_timeline(demo, simula
     file = tmp_path / "timeline.html"
     file.write_text("of an earlier run")
     played = simulate(demo, "--protocol", "notes", "--json", "--timeline", str(file))
-    report = only_object(played.stdout)
+    report = single_json_object(played.stdout)
     assert played.status == 1, str(played)
     assert (report["demo"], report["protocol"]) == (demo, "notes")
     assert (report["verdict"], report["notes_verdict"]) == ("violated", None)
@@ -61,7 +61,7 @@ def test_protocol_full_holds_and_omits_the_naive_version(demo, simulate, tmp_pat
 
 def test_json_is_one_object_with_exactly_the_documented_keys(simulate):
     played = simulate("easy", "--json", *SMALL_LOAD, "--faults", "none")
-    report = only_object(played.stdout)
+    report = single_json_object(played.stdout)
     assert set(report) == KEYS
     assert (played.status, played.stderr) == (0, ""), str(played)
     assert (report["demo"], report["protocol"], report["seed"]) == ("easy", "both", 5)
@@ -122,9 +122,9 @@ def test_the_timeline_shows_the_naive_version_then_the_full_protocol(simulate, t
 @pytest.mark.slow
 def test_step_waits_for_enter_and_prints_a_working_look_command(ensemble):
     """This is the only fast test that runs a demo exactly as a user sees it."""
-    before = roots(ensemble.hosts)
+    before = demo_root_znodes(ensemble.hosts)
     servers = {"ZK_HOSTS": ensemble.hosts}
-    with Playing("easy", "--step", *SMALL_LOAD, zookeeper=servers, talkative=True) as playing:
+    with RunningDemo("easy", "--step", *SMALL_LOAD, zookeeper=servers, talkative=True) as playing:
         playing.wait_for("[Enter]")
         (opening,) = acts_in(playing.stdout)
         (command,) = (line for line in opening if "ZK_HOSTS=" in line)
@@ -140,10 +140,10 @@ def test_step_waits_for_enter_and_prints_a_working_look_command(ensemble):
     assert played.stdout.count("[Enter]") == len(played.acts) + questions == 7 + 5, str(played)
     assert played.notes[0].startswith("NOTES violated: "), str(played)
     assert played.held()
-    assert roots(ensemble.hosts) <= before
+    assert demo_root_znodes(ensemble.hosts) <= before
 
 
-def only_object(text):
+def single_json_object(text):
     """Assert that the text is one line with a JSON object, and return the object."""
     assert text.count("\n") == 1, text
     report = json.loads(text)

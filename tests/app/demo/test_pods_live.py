@@ -6,9 +6,9 @@ import pytest
 
 from app.zookeeper import client as zk, paths
 from lab.master_proxy import Forwarder
-from tests.app.demo.playing import Playing, assert_one_line, play
+from tests.app.demo.playing import RunningDemo, assert_one_line, run_demo
 from tests.app.demo.test_interruption import catches_ctrl_c
-from tests.app.demo.test_options import KEYS, only_object
+from tests.app.demo.test_options import KEYS, single_json_object
 from tests.conftest import until, visit
 
 pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc")]
@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc")]
 USAGE, IN_DOUBT = 2, 4
 
 
-def live(hosts):
+def live_config(hosts):
     """Return the live configuration and its version, or None if there is none."""
     with visit(hosts) as client:
         found = zk.get(client, paths.CONFIG, zk.Deadline(20))
@@ -24,7 +24,7 @@ def live(hosts):
 
 
 def test_every_live_worker_confirms_the_published_value(pods):
-    played = play("easy", "--live", "chunk_size=2048", "--no-color", zookeeper=pods.zookeeper)
+    played = run_demo("easy", "--live", "chunk_size=2048", "--no-color", zookeeper=pods.zookeeper)
     assert played.verdict.startswith("VERDICT held: all 5 running workers have applied chunk_size=2048"), str(
         played
     )
@@ -32,13 +32,13 @@ def test_every_live_worker_confirms_the_published_value(pods):
     assert (played.stderr, played.left) == ("", [])
     for name in pods.names:
         assert sum(line.split()[:1] == [name] and line.endswith(" ms") for line in played.lines) == 1
-    found = live(pods.hosts)
+    found = live_config(pods.hosts)
     assert b'"chunk_size":2048' in found[0]
 
 
 def test_json_is_one_object_with_each_workers_lag(pods):
-    played = play("easy", "--json", "--live", "chunk_size=1024", zookeeper=pods.zookeeper)
-    report = only_object(played.stdout)
+    played = run_demo("easy", "--json", "--live", "chunk_size=1024", zookeeper=pods.zookeeper)
+    report = single_json_object(played.stdout)
     assert played.status == 0, str(played)
     assert set(report) == {*KEYS, "lags_ms"}
     assert report["verdict"] == "held"
@@ -49,32 +49,32 @@ def test_json_is_one_object_with_each_workers_lag(pods):
 
 @pytest.mark.parametrize("setting", ["chunk_size=0", "chunk_size=many", "chunk_size=1.5", "chunk_size="])
 def test_an_invalid_value_is_refused_in_one_line_and_nothing_is_written(setting, pods):
-    before = live(pods.hosts)
-    played = play("easy", "--live", setting, zookeeper=pods.zookeeper)
+    before = live_config(pods.hosts)
+    played = run_demo("easy", "--live", setting, zookeeper=pods.zookeeper)
     assert played.status == USAGE, str(played)
     assert played.stdout == ""
     assert_one_line(played.stderr, "demo_easy_eventual.py: --live: ", "chunk_size")
-    assert live(pods.hosts) == before
+    assert live_config(pods.hosts) == before
 
 
 def test_without_a_live_worker_nothing_is_written(single_server):
-    before = live(single_server.hosts)
-    played = play("easy", "--live", "chunk_size=2048", zookeeper=single_server.zookeeper)
+    before = live_config(single_server.hosts)
+    played = run_demo("easy", "--live", "chunk_size=2048", zookeeper=single_server.zookeeper)
     assert played.status == USAGE, str(played)
     assert_one_line(played.stderr, "no worker", "nothing was written")
-    assert live(single_server.hosts) == before
+    assert live_config(single_server.hosts) == before
 
 
 def test_a_paused_worker_is_named_and_the_verdict_is_in_doubt(pods):
     worker = pods.workers.named("worker-5")
-    with Forwarder(0) as door:
-        servers = {"ZK_HOSTS": f"127.0.0.1:{door.port}"}
-        with Playing("easy", "--live", "chunk_size=4096", zookeeper=servers) as playing:
+    with Forwarder(0) as forwarder:
+        servers = {"ZK_HOSTS": f"127.0.0.1:{forwarder.port}"}
+        with RunningDemo("easy", "--live", "chunk_size=4096", zookeeper=servers) as playing:
             # Block ZooKeeper until the demo has started: a paused worker's session expires within seconds.
             until(lambda: catches_ctrl_c(playing.process.pid), lambda: "it has not started")
             worker.send(signal.SIGSTOP)
             try:
-                door.point_to(int(pods.hosts.rpartition(":")[2]))
+                forwarder.point_to(int(pods.hosts.rpartition(":")[2]))
                 played = playing.finish(60)
             finally:
                 worker.send(signal.SIGCONT)

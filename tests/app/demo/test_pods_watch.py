@@ -7,8 +7,8 @@ import pytest
 from app.checker.demo_checks import max_replicas_down
 from app.checker.json_lines import read_history
 from app.checker.linearizability import check_registers
-from tests.app.demo.playing import Playing, assert_one_line, play, roots
-from tests.app.demo.test_options import chapters_of, only_object
+from tests.app.demo.playing import RunningDemo, assert_one_line, demo_root_znodes, run_demo
+from tests.app.demo.test_options import chapters_of, single_json_object
 from tests.conftest import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.linux("/proc")]
@@ -21,7 +21,7 @@ def test_watch_names_dead_workers_and_the_new_replica_hosts(pods, tmp_path):
     file = tmp_path / "history.jsonl"
     killed, stopped = pods.workers.all[0], pods.workers.all[3]
     until(lambda: pods.hosting() == set(pods.names), pods.hosting)
-    with Playing(*WATCH, "--history", str(file), zookeeper=pods.zookeeper) as playing:
+    with RunningDemo(*WATCH, "--history", str(file), zookeeper=pods.zookeeper) as playing:
         playing.wait_for("Kill some workers")
         killed.send(signal.SIGKILL)
         stopped.send(signal.SIGTERM)
@@ -41,12 +41,12 @@ def test_watch_names_dead_workers_and_the_new_replica_hosts(pods, tmp_path):
 
 
 def test_a_timed_watch_checks_its_history_and_leaves_nothing(pods, tmp_path):
-    before, file, page = roots(pods.hosts), tmp_path / "history.jsonl", tmp_path / "timeline.html"
+    before, file, page = demo_root_znodes(pods.hosts), tmp_path / "history.jsonl", tmp_path / "timeline.html"
 
     options = ("--json", "--history", str(file), "--timeline", str(page))
-    played = play(*WATCH, "5", *options, zookeeper=pods.zookeeper)
+    played = run_demo(*WATCH, "5", *options, zookeeper=pods.zookeeper)
 
-    report = only_object(played.stdout)
+    report = single_json_object(played.stdout)
     assert (report["verdict"], report["protocol"]) == ("held", "full"), str(played)
     assert sorted(report["participants"]) == sorted(pods.names)
     with file.open(encoding="utf-8") as lines:
@@ -55,11 +55,11 @@ def test_a_timed_watch_checks_its_history_and_leaves_nothing(pods, tmp_path):
     assert check_registers(history).outcome == "held"
     (drawn,) = chapters_of(page)
     assert (drawn["verdict"]["outcome"], len(drawn["operations"])) == ("held", len(history.operations))
-    assert (played.stderr, played.left, roots(pods.hosts) - before) == ("", [], set())
+    assert (played.stderr, played.left, demo_root_znodes(pods.hosts) - before) == ("", [], set())
 
 
 def test_watch_is_refused_without_live_workers(single_server):
-    played = play(*WATCH, zookeeper=single_server.zookeeper)
+    played = run_demo(*WATCH, zookeeper=single_server.zookeeper)
     assert played.status == USAGE, str(played)
     assert_one_line(played.stderr, "0 of the 5 replicas", "make lab")
-    assert roots(single_server.hosts) == set()
+    assert demo_root_znodes(single_server.hosts) == set()

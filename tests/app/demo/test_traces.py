@@ -8,7 +8,7 @@ import pytest
 import demo_easy_eventual
 from app.checker.json_lines import read_history
 from app.trace.reader import load_trace, read_trace
-from tests.app.demo.playing import DEMOS, SCRIPTS, play
+from tests.app.demo.playing import DEMOS, SCRIPTS, run_demo
 from tests.commands import ROOT, python
 
 SMALL = ("--operations", "8")
@@ -106,7 +106,7 @@ def test_the_trace_does_not_depend_on_the_working_or_temporary_folder(script, tm
 def test_on_real_servers_the_client_processes_are_recorded(ensemble, tmp_path):
     file = tmp_path / "trace.jsonl"
     options = ("--protocol", "notes", "--faults", "none", "--trace", str(file), *SMALL)
-    run = play("hard", *options, zookeeper={"ZK_HOSTS": ensemble.hosts})
+    run = run_demo("hard", *options, zookeeper={"ZK_HOSTS": ensemble.hosts})
     trace = load_trace(file)
     assert run.left == []
     assert not find(trace, "gap")

@@ -11,15 +11,15 @@ from app.harness.run_folders import remove_orphaned_folders
 
 
 @pytest.fixture
-def temporary(tmp_path, monkeypatch):
+def temp_folder(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     return tmp_path
 
 
-def test_the_folder_of_a_dead_run_is_removed(temporary):
+def test_the_folder_of_a_dead_run_is_removed(temp_folder):
     with subprocess.Popen([sys.executable, "-c", ""]) as run:
         run.wait()
-    left = temporary / f"k8s-zk-demo-{run.pid}-abc"
+    left = temp_folder / f"k8s-zk-demo-{run.pid}-abc"
     (left / "node-1").mkdir(parents=True)
 
     remove_orphaned_folders()
@@ -32,9 +32,9 @@ def test_the_folder_of_a_dead_run_is_removed(temporary):
     [f"k8s-zk-demo-{os.getpid()}-abc", "k8s-zk-demo-mine-abc", "other"],
     ids=["a live one's", "nobody's", "another program's"],
 )
-def test_other_folders_are_kept(temporary, name):
-    (temporary / name).mkdir()
+def test_other_folders_are_kept(temp_folder, name):
+    (temp_folder / name).mkdir()
 
     remove_orphaned_folders()
 
-    assert (temporary / name).exists()
+    assert (temp_folder / name).exists()

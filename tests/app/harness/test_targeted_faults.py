@@ -17,7 +17,7 @@ from app.harness.faults import InjectionPoint
 LONG_S = 30.0
 
 
-def waiting(moments, moment):
+def start_waiting(moments, moment):
     """Start waiting for the moment, and return a list that gets an entry when the wait ends."""
     over = []
 
@@ -32,7 +32,7 @@ def waiting(moments, moment):
 
 def test_a_wait_ends_only_at_the_requested_moment():
     moments = InjectionPoints()
-    over = waiting(moments, InjectionPoint.COPIED)
+    over = start_waiting(moments, InjectionPoint.COPIED)
     moments.now(InjectionPoint.PUBLISHED)
     moments.now(None)
     eventlet.sleep(0)
@@ -46,7 +46,7 @@ def test_a_wait_ends_only_at_the_requested_moment():
 def test_a_past_moment_does_not_end_a_later_wait():
     moments = InjectionPoints()
     moments.now(InjectionPoint.COPIED)
-    assert not waiting(moments, InjectionPoint.COPIED)
+    assert not start_waiting(moments, InjectionPoint.COPIED)
 
 
 def test_all_waiters_get_the_victim_before_the_operation_continues():
@@ -73,13 +73,13 @@ def test_a_write_signals_its_last_answer_and_first_acknowledgement():
     moments = InjectionPoints()
     progress = WriteProgress(moments, 3)
     progress.begins()
-    over = waiting(moments, InjectionPoint.VERSION_KNOWN)
+    over = start_waiting(moments, InjectionPoint.VERSION_KNOWN)
     for answers in (1, 2, 3):
         assert not over
         progress.on_answer(answers, UNWRITTEN)
         eventlet.sleep(0)
     assert over
-    over = waiting(moments, InjectionPoint.FIRST_ACK)
+    over = start_waiting(moments, InjectionPoint.FIRST_ACK)
     progress.on_ack(Version(1, "a"), 1)
     eventlet.sleep(0)
     assert over
@@ -90,15 +90,15 @@ def test_a_read_does_not_trigger_a_fault_that_waits_for_a_write():
     progress = WriteProgress(moments, 1)
     progress.begins()
     progress.on_answer(1, UNWRITTEN)
-    over = waiting(moments, InjectionPoint.VERSION_KNOWN)
+    over = start_waiting(moments, InjectionPoint.VERSION_KNOWN)
     for _ in range(5):
         progress.on_answer(1, UNWRITTEN)
     eventlet.sleep(0)
     assert not over
 
 
-class Impatient(InjectionPoints):
-    """Moments whose waits time out after a millisecond."""
+class ShortTimeoutInjectionPoints(InjectionPoints):
+    """Injection points whose waits time out after a millisecond."""
 
     def wait(self, moment, patience_s=0.001):
         return super().wait(moment, patience_s)
@@ -125,7 +125,10 @@ def test_link_faults_are_injected_in_the_block_and_healed_after_it(echo, monkeyp
     recorder = Recorder()
     links = ClientLinks([echo] * 5, "clients 1 to 4", recorder)
     turns = NemesisSchedule(1, time.monotonic())
-    with eventlet.Timeout(LONG_S), links.harmed(Quorum(), random.Random(1), Impatient(), turns):
+    with (
+        eventlet.Timeout(LONG_S),
+        links.harmed(Quorum(), random.Random(1), ShortTimeoutInjectionPoints(), turns),
+    ):
         while {fault.op for fault in recorder.history().faults} < {"cut link", "slow link", "heal link"}:
             eventlet.sleep(0.001)
     assert {fault.value for fault in recorder.history().faults} == {"clients 1 to 4"}

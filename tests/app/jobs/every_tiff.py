@@ -111,7 +111,7 @@ def palette(bits):
     return (257 * colours).astype(np.uint16)
 
 
-def written(kind):
+def tiff_bytes(kind):
     """Return the bytes of a TIFF of this kind, or None if tifffile cannot write it."""
     photometric, number, extra = COLOURS[kind.colour]
     type_, bits = SAMPLES[kind.samples]
@@ -144,7 +144,7 @@ def written(kind):
     return out.getvalue()
 
 
-def shown(colour, samples, stored):
+def displayed_pixels(colour, samples, stored):
     """Return the pixels that stored samples show, as grey or RGB, with or without alpha, in 8 or 16 bits."""
     bits, values = SAMPLES[samples][1], stored.astype(np.int64)
     if colour == "palette":
@@ -168,12 +168,14 @@ def expected_output(kind, content):
         return expected_without_loss(kind.colour, kind.samples)
     stored = tifffile.imread(io.BytesIO(content))  # JPEG is lossy, so an independent decoder supplies them
     stored = np.moveaxis(stored, 0, -1) if kind.planes == "in planes" else stored
-    return equalized_with_alpha(shown(kind.colour, kind.samples, stored.reshape(HEIGHT, WIDTH, -1)))
+    return equalized_with_alpha(
+        displayed_pixels(kind.colour, kind.samples, stored.reshape(HEIGHT, WIDTH, -1))
+    )
 
 
 @cache
 def expected_without_loss(colour, samples):
-    return equalized_with_alpha(shown(colour, samples, pixels(colour, samples)))
+    return equalized_with_alpha(displayed_pixels(colour, samples, pixels(colour, samples)))
 
 
 def equalized_with_alpha(before):
@@ -182,7 +184,7 @@ def equalized_with_alpha(before):
     return np.concatenate([new, before[..., colours:]], axis=-1)
 
 
-class Ending(NamedTuple):
+class TiffOutcome(NamedTuple):
     """The result of running the job on a file.
 
     Attributes:
@@ -194,7 +196,7 @@ class Ending(NamedTuple):
     becomes: str = ""
 
 
-def ending(kind, content, folder):
+def outcome_of(kind, content, folder):
     """Run the job on one file and classify the result."""
     source = folder / "in.tiff"
     source.unlink(missing_ok=True)  # some file systems sync a file that is written again
@@ -204,18 +206,18 @@ def ending(kind, content, folder):
         done = _run(JOB, source, folder / "run", 16, state_size=0, between_calls=lambda: None)
         output = tifffile.imread(done.out).reshape(HEIGHT, WIDTH, -1)
     except Unusable as error:
-        return Ending("refused" if "is not supported" in str(error) else "called damaged")
+        return TiffOutcome("refused" if "is not supported" in str(error) else "called damaged")
     expected = expected_output(kind, content)
     exact = output.dtype == expected.dtype and np.array_equal(output, expected)
     becomes = f"{OUTPUTS[output.shape[2]]}, {8 * output.itemsize} bits"
-    return Ending("exact" if exact else "wrong", becomes)
+    return TiffOutcome("exact" if exact else "wrong", becomes)
 
 
-def endings(kinds):
+def outcomes_of(kinds):
     """Return the result for each of the kinds that tifffile can write."""
     found = {}
     with tempfile.TemporaryDirectory() as folder:
         for kind in kinds:
-            if content := written(kind):
-                found[kind] = ending(kind, content, Path(folder))
+            if content := tiff_bytes(kind):
+                found[kind] = outcome_of(kind, content, Path(folder))
     return found

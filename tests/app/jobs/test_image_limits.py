@@ -20,7 +20,7 @@ from app.jobs.equalize import JOB
 from app.jobs.job import Unusable
 from app.jobs.pictures.png import chunk
 from docs.generate import pictures
-from tests.app.jobs.every_tiff import endings, every_kind
+from tests.app.jobs.every_tiff import every_kind, outcomes_of
 from tests.app.jobs.reference import equalized, equalized_colour
 
 RANDOM = np.random.default_rng(26)
@@ -28,7 +28,7 @@ LEVELS = RANDOM.integers(0, 60_000, (31, 37, 4)).astype(np.uint16)
 GREY = LEVELS[..., 0]
 
 
-def refused(content, folder):
+def refusal_message(content, folder):
     """Assert that the job refuses the file, and return the message."""
     path = folder / "in"
     path.write_bytes(content)
@@ -37,7 +37,7 @@ def refused(content, folder):
     return str(caught.value)
 
 
-def made(content, folder):
+def output_pixels(content, folder):
     """Run the job and return the output's pixels, as read by a library other than Pillow."""
     path = folder / "in"
     path.write_bytes(content)
@@ -53,8 +53,8 @@ def tiff(levels, **options):
 
 def test_no_kind_of_tiff_comes_out_wrong_or_is_called_damaged():
     """This test samples one kind in 499. The next test covers more."""
-    found = endings(islice(every_kind(), 0, None, 499))
-    assert {ending.said for ending in found.values()} == {"exact", "refused"}
+    found = outcomes_of(islice(every_kind(), 0, None, 499))
+    assert {outcome.said for outcome in found.values()} == {"exact", "refused"}
 
 
 @pytest.mark.slow
@@ -65,9 +65,9 @@ def test_pictures_page_matches_the_result_for_every_kind():
     always = page.partition("<!-- refused -->")[2].partition("<!-- end -->")[0].replace("\n  ", " ")
     never = set(re.split("; |: |\n", always))
     every = enumerate(every_kind())
-    found = endings(kind for at, kind in every if at % 17 == 0 or never.isdisjoint(vars(kind).values()))
+    found = outcomes_of(kind for at, kind in every if at % 17 == 0 or never.isdisjoint(vars(kind).values()))
 
-    outcomes = [ending.said for ending in found.values()]
+    outcomes = [outcome.said for outcome in found.values()]
     assert set(outcomes) == {"exact", "refused"}
     assert outcomes.count("exact") == 1878
     tables = pictures.tiff_tables(found)
@@ -87,8 +87,8 @@ def test_min_is_black_and_min_is_white_give_the_same_result(tmp_path, order, com
     """A TIFF can store white as the highest level or as the lowest."""
     min_is_black = tiff(GREY, photometric="minisblack", compression=compression, byteorder=order)
     min_is_white = tiff(65535 - GREY, photometric="miniswhite", compression=compression, byteorder=order)
-    np.testing.assert_array_equal(made(min_is_black, tmp_path), equalized(GREY))
-    np.testing.assert_array_equal(made(min_is_white, tmp_path), equalized(GREY))
+    np.testing.assert_array_equal(output_pixels(min_is_black, tmp_path), equalized(GREY))
+    np.testing.assert_array_equal(output_pixels(min_is_white, tmp_path), equalized(GREY))
     seen = [
         np.asarray(Image.open(io.BytesIO(JOB.preview(io.BytesIO(content), 20))), int)
         for content in (min_is_black, min_is_white)
@@ -119,7 +119,7 @@ def without_its_first_strip(levels):
     ids=lambda part: part if isinstance(part, str) else "",
 )
 def test_unsupported_kind_is_named_in_the_refusal(tmp_path, content, kind):
-    answer = refused(content, tmp_path)
+    answer = refusal_message(content, tmp_path)
     assert "is not supported" in answer
     assert kind in answer
 
@@ -129,7 +129,7 @@ def test_palette_may_have_8_bits_per_colour(tmp_path):
     levels, colours = (GREY >> 8).astype(np.uint8), RANDOM.integers(0, 256, (3, 256))
     content = tiff(levels, photometric="palette", colormap=colours.astype(np.uint16))
     expected = equalized_colour(colours.T[levels].astype(np.uint8))
-    np.testing.assert_array_equal(made(content, tmp_path), expected)
+    np.testing.assert_array_equal(output_pixels(content, tmp_path), expected)
 
 
 def test_a_cameras_raw_picture_is_not_taken_for_its_thumbnail(tmp_path):
@@ -137,7 +137,7 @@ def test_a_cameras_raw_picture_is_not_taken_for_its_thumbnail(tmp_path):
     with tifffile.TiffWriter(out) as file:
         file.write(LEVELS[::4, ::4, 0], subfiletype=1, subifds=1, metadata=None)
         file.write(GREY, photometric="cfa", metadata=None)
-    assert "a camera's raw picture" in refused(out.getvalue(), tmp_path)
+    assert "a camera's raw picture" in refusal_message(out.getvalue(), tmp_path)
 
 
 def test_reduced_copy_or_mask_does_not_count_as_a_page(tmp_path):
@@ -149,7 +149,7 @@ def test_reduced_copy_or_mask_does_not_count_as_a_page(tmp_path):
         with tifffile.TiffWriter(out) as file:
             for each in pages:
                 file.write(**each, metadata=None)
-        np.testing.assert_array_equal(made(out.getvalue(), tmp_path), equalized(GREY))
+        np.testing.assert_array_equal(output_pixels(out.getvalue(), tmp_path), equalized(GREY))
 
 
 @pytest.mark.parametrize("bits", [1, 2, 4])
@@ -163,13 +163,13 @@ def test_a_transparent_level_of_few_bits_becomes_alpha(tmp_path, bits):
         + chunk(b"IDAT", zlib.compress(b"".join(b"\0" + row.tobytes() for row in rows)))
         + chunk(b"IEND", b"")
     )
-    np.testing.assert_array_equal(made(content, tmp_path)[..., 1], np.where(levels == clear, 0, 255))
+    np.testing.assert_array_equal(output_pixels(content, tmp_path)[..., 1], np.where(levels == clear, 0, 255))
 
 
 @pytest.mark.parametrize("channels", [2, 3, 4])
 def test_png_of_16_bits_keeps_its_depth(tmp_path, channels):
     levels, colours = LEVELS[..., :channels].copy(), 1 if channels == 2 else 3
-    new = made(bytes(imagecodecs.png_encode(levels)), tmp_path)
+    new = output_pixels(bytes(imagecodecs.png_encode(levels)), tmp_path)
     expected = (equalized if colours == 1 else equalized_colour)(levels[..., :colours])
     np.testing.assert_array_equal(new[..., :colours], expected, strict=True)
     np.testing.assert_array_equal(new[..., colours:], levels[..., colours:])
@@ -178,7 +178,7 @@ def test_png_of_16_bits_keeps_its_depth(tmp_path, channels):
 def test_a_transparent_level_of_16_bits_becomes_alpha(tmp_path):
     out = io.BytesIO()
     Image.fromarray(GREY).save(out, "PNG", transparency=int(GREY[3, 4]))
-    new = made(out.getvalue(), tmp_path)
+    new = output_pixels(out.getvalue(), tmp_path)
     np.testing.assert_array_equal(new[..., 0], equalized(GREY))
     np.testing.assert_array_equal(new[..., 1], np.where(GREY[3, 4] == GREY, 0, 65535))
 
@@ -199,16 +199,16 @@ def jpeg(**options):
 def test_jpeg_with_an_appended_video_is_equalized(tmp_path):
     """The video happens to contain bytes that look like start-of-scan markers."""
     video = b"\0\0\0\x18ftypmp42" + b"\xff\xda\0\2" * 200
-    np.testing.assert_array_equal(made(jpeg() + video, tmp_path), made(jpeg(), tmp_path))
+    np.testing.assert_array_equal(output_pixels(jpeg() + video, tmp_path), output_pixels(jpeg(), tmp_path))
 
 
 @pytest.mark.parametrize("progressive", [False, True])
 def test_a_jpeg_without_its_end_marker_is_equalized(tmp_path, progressive):
     content = jpeg(progressive=progressive)
-    np.testing.assert_array_equal(made(content[:-2], tmp_path), made(content, tmp_path))
+    np.testing.assert_array_equal(output_pixels(content[:-2], tmp_path), output_pixels(content, tmp_path))
     assert JOB.preview(io.BytesIO(content[:-2]), 20) == JOB.preview(io.BytesIO(content), 20)
 
 
 @pytest.mark.parametrize("missing", [12, 40, 200])
 def test_a_jpeg_without_its_last_pixels_is_refused(tmp_path, missing):
-    assert refused(jpeg()[:-missing], tmp_path) == "the JPEG is truncated or damaged"
+    assert refusal_message(jpeg()[:-missing], tmp_path) == "the JPEG is truncated or damaged"

@@ -16,7 +16,7 @@ from app.jobs import message_framing
 from app.jobs.calls import Check, Cut
 from app.mapreduce import job_process
 from app.mapreduce.job_process import JobProcess
-from tests.app.consistency.pair_cast import Ending
+from tests.app.consistency.pair_participants import BackgroundCall
 from tests.conftest import eventually
 
 pytestmark = [pytest.mark.servers("simulated"), pytest.mark.usefixtures("ensemble")]
@@ -51,21 +51,21 @@ def process(child):
     return JobProcess(128 << 20, timeout_s=10 * IDLE_S)
 
 
-def cut(name="a call"):
+def cut_call(name="a call"):
     return Cut(job="wordcount", source=Path(name), array=Path("array"), chunk_size=1)
 
 
 def run_all(process, calls):
     """Make calls concurrently, in this order, and wait for them. Each is a call and its ``wait_s``."""
-    for ending in [Ending(process.call, call, None, wait_s) for call, wait_s in calls]:
-        assert ending.get() == b"the result"
+    for running_call in [BackgroundCall(process.call, call, None, wait_s) for call, wait_s in calls]:
+        assert running_call.get() == b"the result"
 
 
 # --- stopping the process -------------------------------------------------------------------------------
 
 
 def test_an_idle_process_is_stopped(process, child):
-    process.call(cut())
+    process.call(cut_call())
     assert not child.kill.called
     eventlet.sleep(2 * IDLE_S)
     assert child.kill.called
@@ -78,24 +78,24 @@ def test_a_process_that_was_started_in_advance_is_stopped_if_no_call_comes(proce
 
 
 def test_a_process_is_not_stopped_as_idle_during_a_later_call(process, child):
-    process.call(cut())
+    process.call(cut_call())
     child.call_s = 2 * IDLE_S
-    process.call(cut())
+    process.call(cut_call())
     assert not child.kill.called
 
 
 def test_a_call_that_begins_as_the_idle_time_ends_keeps_its_process(process):
-    process.call(cut())
+    process.call(cut_call())
     eventlet.sleep(IDLE_S)
-    process.call(cut())
+    process.call(cut_call())
     assert process.pid is not None
 
 
 def test_a_cancelled_idle_timer_does_not_keep_the_callers_job(process):
     def run_job():
         job = Mock()
-        process.call(cut())
-        process.call(cut())
+        process.call(cut_call())
+        process.call(cut_call())
         return weakref.ref(job)
 
     finished_job = run_job()
@@ -105,7 +105,7 @@ def test_a_cancelled_idle_timer_does_not_keep_the_callers_job(process):
 
 def test_the_process_is_killed_with_its_caller(process, child):
     """Otherwise the next call would wait for a result that is not needed, and receive it as its own."""
-    caller = eventlet.spawn(process.call, cut())
+    caller = eventlet.spawn(process.call, cut_call())
     eventually(lambda: child.served)
     caller.kill()
     assert child.kill.called
@@ -118,22 +118,22 @@ def test_the_process_is_killed_with_its_caller(process, child):
     ("many_wait_s", "other_wait_s"), [(None, PATIENT_S), (PATIENT_S, None)], ids=["stored jobs", "uploads"]
 )
 def test_many_calls_of_one_kind_do_not_starve_the_other_kind(process, child, many_wait_s, other_wait_s):
-    run_all(process, [*[(cut("many"), many_wait_s)] * 3, (cut("other"), other_wait_s)])
+    run_all(process, [*[(cut_call("many"), many_wait_s)] * 3, (cut_call("other"), other_wait_s)])
     assert child.served == ["many", "other", "many", "many"]
 
 
 def test_a_check_passes_the_queued_uploads(process, child):
     check = Check(job="wordcount", source=Path("check"))
-    run_all(process, [*[(cut("upload"), PATIENT_S)] * 3, (check, PATIENT_S)])
+    run_all(process, [*[(cut_call("upload"), PATIENT_S)] * 3, (check, PATIENT_S)])
     assert child.served == ["upload", "check", "upload", "upload"]
 
 
 def test_a_call_that_cannot_start_in_time_is_refused(process, child):
-    Ending(process.call, cut())
+    BackgroundCall(process.call, cut_call())
     eventually(lambda: child.served)
     with pytest.raises(Busy):
-        process.call(cut(), wait_s=child.call_s / 10)
+        process.call(cut_call(), wait_s=child.call_s / 10)
 
 
 def test_the_limit_on_waiting_does_not_end_a_call_that_has_started(process, child):
-    assert process.call(cut(), wait_s=child.call_s / 10) == b"the result"
+    assert process.call(cut_call(), wait_s=child.call_s / 10) == b"the result"

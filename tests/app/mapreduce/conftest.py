@@ -3,13 +3,13 @@
 import pytest
 
 from tests.app.consistency.sync_log import SyncLog
-from tests.app.mapreduce.job_cast import JobCast
+from tests.app.mapreduce.job_participants import JobParticipants
 
 
 @pytest.fixture
-def job(cast, tmp_path, monkeypatch):
+def job(participants, tmp_path, monkeypatch):
     """Return the participants of one job. Its upload has not been sent yet."""
-    return JobCast(cast, tmp_path, monkeypatch)
+    return JobParticipants(participants, tmp_path, monkeypatch)
 
 
 @pytest.fixture

@@ -11,8 +11,8 @@ from app.jobs.job import Unusable
 from app.mapreduce import volume
 from app.mapreduce.master.master import TooFewNodes
 from app.zookeeper import paths
-from tests.app.consistency.pair_cast import Ending
-from tests.app.mapreduce.job_cast import JOB_ID, MIN_NODES, OUTPUT, TEXT
+from tests.app.consistency.pair_participants import BackgroundCall
+from tests.app.mapreduce.job_participants import JOB_ID, MIN_NODES, OUTPUT, TEXT
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")
@@ -20,17 +20,17 @@ pytestmark = pytest.mark.servers("simulated")
 FULL = OSError(errno.ENOSPC, "No space left on device")
 
 
-def stored(job):
+def znodes_and_files(job):
     """Return the job's znodes, and its files on the shared volume and on the master's disk."""
     return [*job.znodes(), *job.shared.uploads.iterdir(), *job.files(), *job.resources.disk.job_ids()]
 
 
-def overlap(job, second):
+def upload_during_first(job, second):
     """Send a second upload while the first with its id is being stored. Return the outcome of the second."""
     resume = job.hold("split")
-    first = Ending(job.upload)
+    first = BackgroundCall(job.upload)
     job.wait_for("split")
-    retry = Ending(job.upload, second)
+    retry = BackgroundCall(job.upload, second)
     eventlet.sleep(1)
     resume.send()
     assert first.get().id == JOB_ID
@@ -46,12 +46,12 @@ def test_an_acknowledged_upload_is_synced_on_two_disks_and_the_shared_volume(job
 
 
 def test_a_retry_that_overlaps_the_first_request_leaves_no_files_of_its_own(job):
-    assert overlap(job, TEXT).id == JOB_ID
+    assert upload_during_first(job, TEXT).id == JOB_ID
     assert len(job.files("input.*")) == 1
 
 
 def test_another_file_that_overlaps_the_first_request_does_not_remove_its_shared_copy(job):
-    assert isinstance(overlap(job, b"another file"), IdConflict)
+    assert isinstance(upload_during_first(job, b"another file"), IdConflict)
     assert list(job.shared.uploads.iterdir()) == [job.shared_copy]
 
 
@@ -116,14 +116,14 @@ def test_an_upload_that_the_job_cannot_split_is_refused_and_leaves_nothing(job, 
     job.fail("split", error)
     with pytest.raises(Unusable):
         job.upload()
-    assert stored(job) == []
+    assert znodes_and_files(job) == []
 
 
-def test_an_upload_without_a_backup_is_refused_and_leaves_nothing(job, cast):
-    cast.free_backup_seat(job.resources.primary.epoch)
+def test_an_upload_without_a_backup_is_refused_and_leaves_nothing(job, participants):
+    participants.free_backup_seat(job.resources.primary.epoch)
     with pytest.raises(NoBackup):
         job.upload()
-    assert stored(job) == []
+    assert znodes_and_files(job) == []
 
 
 def test_a_full_shared_volume_refuses_the_upload_and_is_not_blamed_on_the_own_disk(job, monkeypatch):
@@ -131,7 +131,7 @@ def test_a_full_shared_volume_refuses_the_upload_and_is_not_blamed_on_the_own_di
     monkeypatch.setattr(volume, "copy", Mock(side_effect=FULL))
     with pytest.raises(OSError, match="No space"):
         job.upload()
-    assert stored(job) == []
+    assert znodes_and_files(job) == []
     on_error.assert_not_called()
 
 
@@ -152,7 +152,7 @@ def test_a_new_upload_is_refused_if_a_worker_died_while_it_was_received(job):
     job.nodes.live = range(MIN_NODES - 1)
     with pytest.raises(TooFewNodes):
         job.upload()
-    assert stored(job) == []
+    assert znodes_and_files(job) == []
 
 
 def test_a_worker_that_has_just_joined_counts_for_a_new_upload(job):
@@ -170,7 +170,7 @@ def test_a_retry_is_answered_with_too_few_workers(job):
 
 def test_a_retry_is_admitted_with_too_few_workers_while_the_first_request_is_stored(job):
     job.hold("split")
-    Ending(job.upload)
+    BackgroundCall(job.upload)
     job.wait_for("split")
     job.nodes.live = range(1)
 

@@ -10,7 +10,7 @@ from app.mapreduce.records import Attempt, Done
 from app.mapreduce.task_retries import backoff_s
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
-from tests.app.mapreduce.job_cast import JOB_ID
+from tests.app.mapreduce.job_participants import JOB_ID
 from tests.conftest import synced
 
 pytestmark = pytest.mark.servers("simulated")
@@ -35,7 +35,7 @@ def result_of(name):
 
 
 @pytest.fixture
-def superseded(worker, client):
+def superseded_claim(worker, client):
     """Return a worker and its claim on a task that another worker holds by now."""
     paused = worker("paused")
     old = claim(paused)
@@ -86,21 +86,21 @@ def test_a_task_becomes_free_when_the_session_of_its_holder_ends(worker):
     assert claim(worker("other"))
 
 
-def test_the_result_of_a_superseded_claim_is_dropped(superseded, client):
-    paused, old = superseded
+def test_the_result_of_a_superseded_claim_is_dropped(superseded_claim, client):
+    paused, old = superseded_claim
     paused.store(old, result_of("paused"))
     assert not synced(client).exists(DONE)
     assert client.get(LOCK)[0] == b"holder"
 
 
-def test_a_superseded_claim_cannot_record_an_error(superseded):
-    paused, old = superseded
+def test_a_superseded_claim_cannot_record_an_error(superseded_claim):
+    paused, old = superseded_claim
     with pytest.raises(zk.TransactionFailed):
         paused.record_error(old, "ValueError")
 
 
-def test_a_superseded_claim_cannot_release_the_task(superseded):
-    paused, old = superseded
+def test_a_superseded_claim_cannot_release_the_task(superseded_claim):
+    paused, old = superseded_claim
     with pytest.raises(zk.TransactionFailed):
         paused.release(old)
 

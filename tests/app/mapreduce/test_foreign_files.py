@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from app.mapreduce import volume
-from tests.app.mapreduce.job_cast import DAY_S
+from tests.app.mapreduce.job_participants import DAY_S
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")
@@ -34,7 +34,7 @@ def files_on(shared):
     return {path for path in shared.folder.rglob("*") if path.is_file()}
 
 
-def plant(paths, age_s):
+def create_files(paths, age_s):
     """Create files of this age, and return their paths."""
     paths = set(paths)
     written_s = time.time() - age_s
@@ -47,7 +47,7 @@ def plant(paths, age_s):
 
 
 @pytest.fixture(params=[".txt", ""], ids=["with an extension", "without an extension"])
-def written(request, job, monkeypatch):
+def written_paths(request, job, monkeypatch):
     """Run a job, and return the paths that it has used on the shared volume, including a partial copy."""
     monkeypatch.setattr(job.code, "check", lambda source: request.param)
     monkeypatch.setattr(volume, "new_file", Mock(wraps=volume.new_file))
@@ -66,13 +66,15 @@ def written(request, job, monkeypatch):
 @pytest.mark.parametrize(
     ("age_s", "free_bytes"), [(2 * DAY_S, 1 << 30), (0, 0)], ids=["old files", "a full volume"]
 )
-def test_a_new_master_removes_only_what_a_worker_has_written(job, written, monkeypatch, age_s, free_bytes):
+def test_a_new_master_removes_only_what_a_worker_has_written(
+    job, written_paths, monkeypatch, age_s, free_bytes
+):
     monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(total=1 << 30, free=free_bytes))
-    plant(written, age_s)
+    create_files(written_paths, age_s)
     # The retention removes the oldest files first, so it would reach these before the job's result.
-    foreign = plant((job.shared.folder / name for name in FOREIGN), age_s + 60)
+    foreign = create_files((job.shared.folder / name for name in FOREIGN), age_s + 60)
 
     job.fail_over()
 
-    eventually(lambda: not any(path.exists() for path in written))
+    eventually(lambda: not any(path.exists() for path in written_paths))
     assert files_on(job.shared) == foreign

@@ -16,17 +16,17 @@ from app.mapreduce.records import Done, Offer
 from app.mapreduce.task_worker import TaskWorker
 from app.mapreduce.volume import Volume
 from app.zookeeper import paths
-from tests.app.mapreduce.job_cast import JOB_ID, MANIFEST, OUTPUT, TEXT
+from tests.app.mapreduce.job_participants import JOB_ID, MANIFEST, OUTPUT, TEXT
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")
 
 
-def outcome(data):
+def done_with(data):
     return Done(by="other", attempt=1, **ByteSlice.of(data).model_dump(exclude={"file", "offset"}))
 
 
-def store(job, phase, index, done):
+def store_outcome(job, phase, index, done):
     other = job.claims("other")
     other.store(other.claim(phase, index, is_first=False), done)
 
@@ -86,13 +86,13 @@ def test_a_deposed_master_cannot_create_tasks(job, planner, board):
 
 def test_a_deposed_master_cannot_restart_a_job(job, planner, board):
     planner.plan()
-    store(job, "lower", 0, outcome(b"abcd,"))
+    store_outcome(job, "lower", 0, done_with(b"abcd,"))
     assert_is_fenced(job, board.clear)
 
 
 def test_a_deposed_master_cannot_reopen_a_task(job, planner, board):
     planner.plan()
-    store(job, "lower", 0, outcome(b"abcd,"))
+    store_outcome(job, "lower", 0, done_with(b"abcd,"))
     scheduler = phases.PhaseScheduler(job.resources, JobProgress(JOB_ID, MANIFEST), planner, board, Mock())
     assert_is_fenced(job, lambda: scheduler.reopen("lower", 0))
 
@@ -104,7 +104,7 @@ def test_a_deposed_master_cannot_reopen_a_task(job, planner, board):
 def test_the_open_tasks_are_offered_again_when_a_worker_has_gone(job):
     job.start()
     first = current_offer(job)
-    store(job, "lower", 1, outcome(b"efgh,"))
+    store_outcome(job, "lower", 1, done_with(b"efgh,"))
 
     job.master.on_membership_change(left=True)
 
@@ -126,7 +126,7 @@ def test_the_open_tasks_are_offered_again_when_half_of_the_tasks_are_done(job):
     eventlet.sleep(1)  # the master sets its watches
 
     for index in range(12):
-        store(job, "lower", index, outcome(b"a,"))
+        store_outcome(job, "lower", index, done_with(b"a,"))
 
     assert offer_after(job, first).left == [*range(12, 24)]
 
@@ -160,7 +160,7 @@ def test_a_task_whose_watch_fires_twice_is_listed_once(job, planner, board):
 def test_a_new_master_offers_only_the_tasks_that_have_no_result(job):
     job.start()
     first = current_offer(job)
-    store(job, "lower", 1, outcome(b"efgh,"))
+    store_outcome(job, "lower", 1, done_with(b"efgh,"))
     job.fail_over()
     assert offer_after(job, first).left == [0, 2]
 
@@ -198,7 +198,7 @@ def test_a_stalled_job_shows_the_problem_that_a_worker_reports_for_it(job, monke
 @pytest.mark.parametrize("phase", ["lower", "upper"])
 def test_only_the_task_whose_result_is_damaged_runs_again(job, phase):
     job.start()
-    store(job, phase, 1, outcome(b"wrong").model_copy(update={"crc32": 0}))
+    store_outcome(job, phase, 1, done_with(b"wrong").model_copy(update={"crc32": 0}))
     job.start_worker()
     assert (job.output(), job.code.calls[phase]) == (OUTPUT, 3)
 
@@ -213,7 +213,9 @@ def test_a_task_whose_outcome_is_unreadable_runs_again(job):
 def test_a_task_whose_outcome_names_the_file_of_another_task_runs_again(job):
     job.start()
     job.shared.scratch(JOB_ID, "lower.0.7").write_bytes(b"abcd,")
-    store(job, "lower", 1, outcome(b"abcd,").model_copy(update={"inline": None, "file": "lower.0.7"}))
+    store_outcome(
+        job, "lower", 1, done_with(b"abcd,").model_copy(update={"inline": None, "file": "lower.0.7"})
+    )
     job.start_worker()
     assert job.output() == OUTPUT
 
@@ -229,7 +231,7 @@ def test_a_new_master_keeps_the_repaired_input(job):
     job.start()
     first = current_offer(job)
     (job.shared.folder / first.input).write_bytes(TEXT[::-1])
-    store(job, "lower", 0, Done(by="other", attempt=1, damaged=first.input))
+    store_outcome(job, "lower", 0, Done(by="other", attempt=1, damaged=first.input))
     repaired = offer_after(job, first)
 
     job.fail_over()
@@ -241,7 +243,7 @@ def test_a_reduced_value_that_a_worker_finds_damaged_is_computed_again(job, monk
     monkeypatch.setattr("app.mapreduce.master.runner.MAX_INLINE_BYTES", 0)
     job.start()
     for index, result in enumerate([b"abcd,", b"efgh,", b"ijkl,"]):
-        store(job, "lower", index, outcome(result))
+        store_outcome(job, "lower", index, done_with(result))
     eventually(lambda: current_offer(job).phase == "upper")
     [value] = job.files("matrix.*")
     value.write_bytes(value.read_bytes()[::-1])

@@ -14,7 +14,7 @@ from app.mapreduce.master.planning import Planner
 from app.mapreduce.master.task_queue import TaskBoard
 from app.mapreduce.records import Attempt, Done, Offer, Plan, is_input
 from app.zookeeper import paths
-from tests.app.mapreduce.job_cast import EDITED_OUTPUT, JOB_ID, MANIFEST, OUTPUT, TEXT
+from tests.app.mapreduce.job_participants import EDITED_OUTPUT, JOB_ID, MANIFEST, OUTPUT, TEXT
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")

@@ -10,7 +10,7 @@ from app.mapreduce.master import recovery as recovery_module
 from app.mapreduce.master.recovery import Recovery
 from app.mapreduce.records import Result
 from app.zookeeper import paths
-from tests.app.mapreduce.job_cast import JOB_ID, MANIFEST, OUTPUT, TEXT
+from tests.app.mapreduce.job_participants import JOB_ID, MANIFEST, OUTPUT, TEXT
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")

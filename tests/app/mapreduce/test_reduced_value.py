@@ -9,28 +9,28 @@ from app.jobs.calls import ComputedValue
 from app.jobs.checksummed_files import ByteSlice, write
 from app.mapreduce.reduced_value import ReducedValue
 from app.zookeeper import paths
-from tests.app.mapreduce.job_cast import JOB_ID
+from tests.app.mapreduce.job_participants import JOB_ID
 
 pytestmark = pytest.mark.servers("simulated")
 
 
-def of_master(job):
+def master_value(job):
     """Return the current master's access to the value, and create the quorum object if it is missing."""
     value = ReducedValue(job.client, JOB_ID, job.shared, job.resources.primary.commit)
     value.create(job.resources.primary.commit)
     return value
 
 
-def of_worker(job):
+def worker_value(job):
     return ReducedValue(job.client, JOB_ID, job.shared)
 
 
-def inline(data):
+def inline_arguments(data):
     """Return the arguments with which ``ReducedValue.write`` stores a small value."""
     return ComputedValue(**ByteSlice.of(data).model_dump(exclude={"file", "offset"})), Path()
 
 
-def in_file(job, data, name="matrix.1.a"):
+def file_arguments(job, data, name="matrix.1.a"):
     """Write a file, and return the arguments with which ``ReducedValue.write`` refers to it."""
     write(path := job.shared.scratch(JOB_ID, name), data)
     return ComputedValue(size=len(data), crc32=ByteSlice.of(data).crc32), path
@@ -42,25 +42,25 @@ def stop_hosts(job, *indices):
 
 
 def test_a_deposed_master_cannot_overwrite_the_value(job):
-    paused = of_master(job)
+    paused = master_value(job)
     job.depose_master()
-    of_master(job).write(*inline(b"new"))
+    master_value(job).write(*inline_arguments(b"new"))
 
     with pytest.raises(Refused):
-        paused.write(*inline(b"old"))
+        paused.write(*inline_arguments(b"old"))
 
-    assert of_worker(job).read().read() == b"new"
+    assert worker_value(job).read().read() == b"new"
 
 
 def test_a_worker_reads_the_value_without_writing_to_a_replica_that_lacks_it(job):
     stop_hosts(job, 1, 2)
-    of_master(job).write(*inline(b"value"))
+    master_value(job).write(*inline_arguments(b"value"))
     job.client.create(paths.host(1))
     job.client.create(paths.host(2))
     stop_hosts(job, 4, 5)
     before = job.znodes()
 
-    assert of_worker(job).read().read() == b"value"
+    assert worker_value(job).read().read() == b"value"
 
     assert job.znodes() == before
 
@@ -72,11 +72,13 @@ def test_a_replica_whose_host_dies_during_a_write_does_not_count(job):
         return job.resources.primary.commit(build, deadline)
 
     alive = [1, 2, 3, 4, 5]
-    of_master(job)
+    master_value(job)
     before = job.znodes()
 
     with pytest.raises(Refused):
-        ReducedValue(job.client, JOB_ID, job.shared, commit_after_hosts_died).write(*inline(b"value"))
+        ReducedValue(job.client, JOB_ID, job.shared, commit_after_hosts_died).write(
+            *inline_arguments(b"value")
+        )
 
     assert job.znodes() == before
 
@@ -87,15 +89,15 @@ def test_the_file_of_a_large_value_is_synced_before_a_znode_refers_to_it(job, sy
         return job.resources.primary.commit(build, deadline)
 
     was_durable = []
-    value, path = in_file(job, b"large")
+    value, path = file_arguments(job, b"large")
 
     ReducedValue(job.client, JOB_ID, job.shared, commit).write(value, path, commit)
 
     assert was_durable == [True]
-    assert of_worker(job).read().read() == b"large"
+    assert worker_value(job).read().read() == b"large"
 
 
 def test_a_value_that_names_another_kind_of_file_is_rejected(job):
-    of_master(job)._register.write(b'>{"file":"lower.0.1","size":1,"crc32":0}')
+    master_value(job)._register.write(b'>{"file":"lower.0.1","size":1,"crc32":0}')
     with pytest.raises(Malformed):
-        of_worker(job).read()
+        worker_value(job).read()

@@ -13,8 +13,8 @@ from app.mapreduce.master import task_queue
 from app.mapreduce.records import Result
 from app.mapreduce.task_retries import MAX_ERRORS
 from app.zookeeper import client as zk, paths
-from tests.app.consistency.pair_cast import when_sent
-from tests.app.mapreduce.job_cast import JOB_ID, MANIFEST, OUTPUT
+from tests.app.consistency.pair_participants import before_sending
+from tests.app.mapreduce.job_participants import JOB_ID, MANIFEST, OUTPUT
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")
@@ -44,7 +44,7 @@ def test_the_output_is_synced_before_the_result_refers_to_it(job, syncs):
     def look():
         durable.extend(syncs.is_durable(path) for path in job.shared.results.iterdir())
 
-    with when_sent(job.client, paths.result(JOB_ID), look):
+    with before_sending(job.client, paths.result(JOB_ID), look):
         job.upload()
         job.start_worker()
         job.result()
@@ -56,7 +56,7 @@ def test_the_output_is_linked_in_kept_before_the_result_refers_to_it(job):
     (kept := job.shared.folder / "kept").mkdir()
     linked = []
 
-    with when_sent(job.client, paths.result(JOB_ID), lambda: linked.extend(kept.iterdir())):
+    with before_sending(job.client, paths.result(JOB_ID), lambda: linked.extend(kept.iterdir())):
         job.upload()
         job.start_worker()
         result = job.result()

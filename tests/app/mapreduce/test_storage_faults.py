@@ -12,7 +12,7 @@ from app.jobs.checksummed_files import ByteSlice, Damaged
 from app.mapreduce import uploads
 from app.mapreduce.uploads import UploadDisk, UploadSweeper
 from app.mapreduce.volume import Volume
-from tests.app.mapreduce.job_cast import OUTPUT, JobCast
+from tests.app.mapreduce.job_participants import OUTPUT, JobParticipants
 
 
 @pytest.mark.parametrize(("number", "expected"), [(errno.EIO, Damaged), (errno.EMFILE, OSError)])
@@ -47,13 +47,13 @@ def test_a_due_full_sweep_runs_even_if_other_jobs_just_ended(sweeper):
 
 
 @pytest.mark.servers("simulated")
-def test_a_job_runs_on_a_volume_that_cannot_sync_a_folder(cast, tmp_path, monkeypatch):
+def test_a_job_runs_on_a_volume_that_cannot_sync_a_folder(participants, tmp_path, monkeypatch):
     def fsync_as_on_9p(handle):
         if stat.S_ISDIR(os.fstat(handle).st_mode):
             raise OSError(errno.EINVAL, "Invalid argument")
 
     monkeypatch.setattr(os, "fsync", fsync_as_on_9p)
-    job = JobCast(cast, tmp_path, monkeypatch)
+    job = JobParticipants(participants, tmp_path, monkeypatch)
     job.upload()
     job.start_worker()
     assert job.output() == OUTPUT

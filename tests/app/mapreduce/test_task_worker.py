@@ -16,7 +16,7 @@ from app.mapreduce.reduced_value import ReducedValue
 from app.mapreduce.task_retries import MAX_CLAIMS, MAX_ERRORS
 from app.mapreduce.task_worker import _CONCURRENT_TASKS, TaskWorker
 from app.zookeeper import client as zk, paths
-from tests.app.mapreduce.job_cast import JOB_ID, TEXT
+from tests.app.mapreduce.job_participants import JOB_ID, TEXT
 from tests.conftest import STEADY_SESSION_S, eventually
 
 pytestmark = pytest.mark.servers("simulated")
@@ -161,7 +161,7 @@ SHARE = 3 * MAX_MISSES
 
 
 @pytest.fixture
-def tried(job, place, monkeypatch):
+def attempted_claims(job, place, monkeypatch):
     """Return the tasks that one of two workers tries to claim, in order, if every claim fails."""
     indices = []
 
@@ -179,13 +179,13 @@ def tried(job, place, monkeypatch):
     return indices
 
 
-def test_a_worker_tries_its_own_share_however_many_claims_fail(tried):
-    assert tried[:SHARE] in ([*range(SHARE)], [*range(SHARE, 2 * SHARE)])
+def test_a_worker_tries_its_own_share_however_many_claims_fail(attempted_claims):
+    assert attempted_claims[:SHARE] in ([*range(SHARE)], [*range(SHARE, 2 * SHARE)])
 
 
-def test_a_worker_stops_helping_after_a_few_failed_claims(tried):
+def test_a_worker_stops_helping_after_a_few_failed_claims(attempted_claims):
     """The claims that are under way at the last permitted failure still take place."""
-    assert MAX_MISSES <= len(tried[SHARE:]) < MAX_MISSES + _CONCURRENT_TASKS
+    assert MAX_MISSES <= len(attempted_claims[SHARE:]) < MAX_MISSES + _CONCURRENT_TASKS
 
 
 # --- recreated offers -----------------------------------------------------------------------------------

@@ -15,7 +15,7 @@ from app.consistency.engine.transactions import Outcome
 from app.mapreduce import uploads, volume
 from app.mapreduce.uploads import UploadDisk, UploadSweeper
 from app.zookeeper import paths
-from tests.app.mapreduce.job_cast import DAY_S, JOB_ID, MANIFEST, TEXT
+from tests.app.mapreduce.job_participants import DAY_S, JOB_ID, MANIFEST, TEXT
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("simulated")
@@ -43,7 +43,7 @@ def sweeper(job, disk):
     return UploadSweeper(job.client, disk)
 
 
-def start(sweeper, place):
+def start_sweeper(sweeper, place):
     """Start a sweeper, and let it finish its first sweep."""
     place.started(sweeper)
     eventlet.sleep(1)
@@ -62,14 +62,14 @@ def make_old(path):
 
 def test_a_lost_shared_copy_is_restored_periodically(job, disk, place, monkeypatch):
     monkeypatch.setattr(uploads, "_SWEEP_S", 5.0)
-    start(UploadSweeper(job.client, disk), place)
+    start_sweeper(UploadSweeper(job.client, disk), place)
     job.shared_copy.unlink()
     eventually(job.shared_copy.exists)
     assert job.shared_copy.read_bytes() == TEXT
 
 
 def test_a_lost_shared_copy_is_restored_on_request_before_the_next_sweep_is_due(job, sweeper, place):
-    start(sweeper, place)
+    start_sweeper(sweeper, place)
     job.shared_copy.unlink()
     sweeper.sweep_now()
     eventually(job.shared_copy.exists)
@@ -109,22 +109,22 @@ def test_an_upload_that_cannot_be_repaired_does_not_block_the_repair_of_others(j
 
 
 @pytest.fixture
-def unpublished(disk):
+def unpublished_upload(disk):
     """Return the path of a new upload that has no manifest."""
     path = disk.blob(OTHER_ID, MANIFEST.sha256)
     path.write_bytes(TEXT)
     return path
 
 
-def test_an_old_upload_without_a_manifest_is_removed(sweeper, unpublished):
-    make_old(unpublished)
+def test_an_old_upload_without_a_manifest_is_removed(sweeper, unpublished_upload):
+    make_old(unpublished_upload)
     sweeper._sweep()
-    assert not unpublished.exists()
+    assert not unpublished_upload.exists()
 
 
-def test_a_recent_upload_is_kept_although_it_has_no_manifest_yet(sweeper, unpublished):
+def test_a_recent_upload_is_kept_although_it_has_no_manifest_yet(sweeper, unpublished_upload):
     sweeper._sweep()
-    assert unpublished.exists()
+    assert unpublished_upload.exists()
 
 
 def test_an_old_upload_with_a_manifest_is_not_abandoned(disk, own_copy):
@@ -152,7 +152,7 @@ def test_the_copy_of_an_aborted_upload_is_removed(job, disk, sweeper):
 def test_a_copy_is_not_removed_while_a_repeated_upload_relies_on_it(job, disk, sweeper, place):
     job.client.create(paths.result(JOB_ID))
     with disk.locks.hold(JOB_ID):
-        start(sweeper, place)
+        start_sweeper(sweeper, place)
         assert has_upload(disk)
     eventually(lambda: not has_upload(disk))
 

@@ -32,7 +32,7 @@ NOTES = History.of(
 FULL = History.of([write("ada", "w1", 0, 2, key="full/y"), read("bob", None, 1, 3, key="full/z")])
 
 
-class Shown:
+class TimelinePage:
     """An open page, with the errors, console messages, dialogs and requests that it has caused."""
 
     def __init__(self, page):
@@ -70,36 +70,36 @@ def shared_tab(browser):
 
 
 @pytest.fixture
-def opened(shared_tab, tmp_path):
+def open_timeline(shared_tab, tmp_path):
     """Provide a function that writes a page of the given chapters and opens it in the browser.
 
     A test's first page opens in the shared tab, and each further one in a new tab.
     """
     pages = []
 
-    def opened(*chapters):
+    def open_timeline(*chapters):
         file = tmp_path / "timeline.html"
         file.write_text(page("a <title>", chapters), encoding="utf-8")
-        shown = Shown(shared_tab.context.new_page() if pages else shared_tab)
-        pages.append(shown)
-        shown.page.set_viewport_size({"width": 1280, "height": 800})
-        shown.page.emulate_media(color_scheme="light", reduced_motion="no-preference")
-        shown.page.goto(file.as_uri())
-        return shown
+        timeline = TimelinePage(shared_tab.context.new_page() if pages else shared_tab)
+        pages.append(timeline)
+        timeline.page.set_viewport_size({"width": 1280, "height": 800})
+        timeline.page.emulate_media(color_scheme="light", reduced_motion="no-preference")
+        timeline.page.goto(file.as_uri())
+        return timeline
 
-    yield opened
+    yield open_timeline
     shared_tab.mouse.move(0, 0)
     shared_tab.goto("about:blank")  # so that nothing of this page runs during the next test
-    for shown in pages[1:]:
-        shown.page.close()
+    for timeline in pages[1:]:
+        timeline.page.close()
 
 
-def notes_and_full():
+def naive_and_correct_chapters():
     notes = Chapter("The notes' listing", NOTES, check_registers(NOTES), participants=("host-1", "host-2"))
     return notes, Chapter("The full protocol", FULL, check_registers(FULL))
 
 
-def large(count=2_000):
+def history_of_length(count=2_000):
     """Return a history of `count` operations, with network faults on five hosts."""
     operations = [
         replace(
@@ -119,107 +119,107 @@ def large(count=2_000):
     return History.of([*operations, *faults])
 
 
-def test_verdict_is_shown_and_the_witness_is_numbered(opened):
-    shown = opened(*notes_and_full())
-    assert shown.page.title() == "a <title>"
-    assert "violated" in shown.page.inner_text("#outcome")
-    assert 'client-1 read "v2"' in shown.page.inner_text("#sentence")
-    assert shown.page.locator("#witness li").all_inner_texts() == [
+def test_verdict_is_shown_and_the_witness_is_numbered(open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    assert timeline.page.title() == "a <title>"
+    assert "violated" in timeline.page.inner_text("#outcome")
+    assert 'client-1 read "v2"' in timeline.page.inner_text("#sentence")
+    assert timeline.page.locator("#witness li").all_inner_texts() == [
         '1 client-1 wrote "v2"', '2 client-2 wrote "v3"', '3 client-1 read "v2"',
     ]  # fmt: skip
-    shown.page.click("#witness li:last-child button")
-    assert shown.said.startswith('Operation 3 of the violation: client-1 read "v2"')
-    assert "Replies came from host-1, host-2. No time within" in shown.said
-    assert shown.wrong == []
+    timeline.page.click("#witness li:last-child button")
+    assert timeline.said.startswith('Operation 3 of the violation: client-1 read "v2"')
+    assert "Replies came from host-1, host-2. No time within" in timeline.said
+    assert timeline.wrong == []
 
 
-def test_arrow_keys_step_through_the_operations_and_each_is_announced(opened):
-    shown = opened(*notes_and_full())
-    assert shown.page.get_attribute("#said", "aria-live") == "polite"
-    assert shown.press("ArrowRight").startswith('client-1 wrote "v1"')
-    assert shown.press("ArrowRight", "ArrowRight").startswith(
+def test_arrow_keys_step_through_the_operations_and_each_is_announced(open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    assert timeline.page.get_attribute("#said", "aria-live") == "polite"
+    assert timeline.press("ArrowRight").startswith('client-1 wrote "v1"')
+    assert timeline.press("ArrowRight", "ArrowRight").startswith(
         'Operation 2 of the violation: client-2 wrote "v3"'
     )
-    assert "during this operation: host-1 crash" in shown.said
-    assert "taken effect at 4.500 s, as number 3 of 3" in shown.said
-    assert "client-1" in shown.press("ArrowUp")
-    assert shown.press("End").startswith("Operation 3 of the violation")
-    assert shown.press("Home", "Shift+ArrowRight").startswith(
+    assert "during this operation: host-1 crash" in timeline.said
+    assert "taken effect at 4.500 s, as number 3 of 3" in timeline.said
+    assert "client-1" in timeline.press("ArrowUp")
+    assert timeline.press("End").startswith("Operation 3 of the violation")
+    assert timeline.press("Home", "Shift+ArrowRight").startswith(
         'Operation 1 of the violation: client-1 wrote "v2"'
     )
-    shown.press("+", "+", "-", "0", "g", "Escape")
-    assert shown.wrong == []
+    timeline.press("+", "+", "-", "0", "g", "Escape")
+    assert timeline.wrong == []
 
 
-def test_chapter_and_key_can_be_selected(opened):
-    shown = opened(*notes_and_full())
-    shown.page.get_by_role("button", name="The full protocol: held").click()
-    assert "held" in shown.page.inner_text("#outcome")
-    assert shown.said.startswith("2 operations in 2 lanes")
-    names = shown.page.locator("#key option").all_inner_texts()
+def test_chapter_and_key_can_be_selected(open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    timeline.page.get_by_role("button", name="The full protocol: held").click()
+    assert "held" in timeline.page.inner_text("#outcome")
+    assert timeline.said.startswith("2 operations in 2 lanes")
+    names = timeline.page.locator("#key option").all_inner_texts()
     assert names == ["all keys", "full/y", "full/z"]
-    shown.page.select_option("#key", label="full/y")
-    assert shown.said.startswith("1 operation in 1 lane")
-    shown.page.click("#list summary")
-    shown.page.wait_for_selector("#list tbody tr")  # made when the list is opened, not before
-    assert shown.page.locator("#list tbody tr").count() == 1
-    assert shown.wrong == []
+    timeline.page.select_option("#key", label="full/y")
+    assert timeline.said.startswith("1 operation in 1 lane")
+    timeline.page.click("#list summary")
+    timeline.page.wait_for_selector("#list tbody tr")  # made when the list is opened, not before
+    assert timeline.page.locator("#list tbody tr").count() == 1
+    assert timeline.wrong == []
 
 
-def test_hovering_shows_a_tooltip_and_clicking_selects_the_operation(opened):
-    shown = opened(*notes_and_full())
-    box = shown.page.locator("#canvas").bounding_box()
+def test_hovering_shows_a_tooltip_and_clicking_selects_the_operation(open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    box = timeline.page.locator("#canvas").bounding_box()
     assert box
     first_bar = {"x": 200.0, "y": 80.0}
-    shown.page.mouse.move(box["x"] + first_bar["x"], box["y"] + first_bar["y"])
-    assert 'client-1 wrote "v1"' in shown.page.inner_text("#tip")
-    shown.page.mouse.down()
-    shown.page.mouse.up()
-    assert shown.said.startswith('client-1 wrote "v1"')
-    shown.page.mouse.move(0, 0)
-    assert not shown.page.is_visible("#tip")
+    timeline.page.mouse.move(box["x"] + first_bar["x"], box["y"] + first_bar["y"])
+    assert 'client-1 wrote "v1"' in timeline.page.inner_text("#tip")
+    timeline.page.mouse.down()
+    timeline.page.mouse.up()
+    assert timeline.said.startswith('client-1 wrote "v1"')
+    timeline.page.mouse.move(0, 0)
+    assert not timeline.page.is_visible("#tip")
 
 
-def tooltip_at(shown, x):
-    box = shown.page.locator("#canvas").bounding_box()
-    shown.page.mouse.move(box["x"] + x, box["y"] + 80)
-    return shown.page.inner_text("#tip") if shown.page.is_visible("#tip") else ""
+def tooltip_at(timeline, x):
+    box = timeline.page.locator("#canvas").bounding_box()
+    timeline.page.mouse.move(box["x"] + x, box["y"] + 80)
+    return timeline.page.inner_text("#tip") if timeline.page.is_visible("#tip") else ""
 
 
-def test_the_wheel_zooms_around_the_pointer_and_0_shows_everything_again(opened):
-    shown = opened(*notes_and_full())
-    assert '"v2"' in tooltip_at(shown, 520)
-    shown.page.keyboard.down("Control")
-    shown.page.mouse.wheel(0, -500)
-    shown.page.keyboard.up("Control")
-    shown.page.wait_for_function("() => sheet.__zoom.k > 1")
-    assert ['wrote "v2"' in tooltip_at(shown, x) for x in (200, 800)] == [True, True]
-    shown.press("0")
-    assert 'wrote "v1"' in tooltip_at(shown, 200)
+def test_the_wheel_zooms_around_the_pointer_and_0_shows_everything_again(open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    assert '"v2"' in tooltip_at(timeline, 520)
+    timeline.page.keyboard.down("Control")
+    timeline.page.mouse.wheel(0, -500)
+    timeline.page.keyboard.up("Control")
+    timeline.page.wait_for_function("() => sheet.__zoom.k > 1")
+    assert ['wrote "v2"' in tooltip_at(timeline, x) for x in (200, 800)] == [True, True]
+    timeline.press("0")
+    assert 'wrote "v1"' in tooltip_at(timeline, 200)
 
 
-def test_dragging_moves_the_chart_and_selects_nothing(opened):
-    shown = opened(*notes_and_full())
-    shown.press("+", "+", "Home", "Escape")
-    assert 'wrote "v1"' in tooltip_at(shown, 250)
-    tooltip_at(shown, 1150)
-    shown.page.mouse.down()
-    tooltip_at(shown, 400)
-    shown.page.mouse.up()
-    assert 'wrote "v2"' in tooltip_at(shown, 250)
-    assert shown.said.startswith("4 operations")
+def test_dragging_moves_the_chart_and_selects_nothing(open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    timeline.press("+", "+", "Home", "Escape")
+    assert 'wrote "v1"' in tooltip_at(timeline, 250)
+    tooltip_at(timeline, 1150)
+    timeline.page.mouse.down()
+    tooltip_at(timeline, 400)
+    timeline.page.mouse.up()
+    assert 'wrote "v2"' in tooltip_at(timeline, 250)
+    assert timeline.said.startswith("4 operations")
 
 
-def test_history_fits_a_phone_and_is_accessible_in_both_colour_schemes(opened, axe):
-    shown = opened(*notes_and_full())
-    shown.page.set_viewport_size({"width": 390, "height": 844})
-    shown.page.click("#list summary")
-    shown.page.wait_for_selector("#list tbody tr")
-    assert shown.page.evaluate("document.documentElement.scrollWidth") <= 390
-    assert [serious_faults(shown.page, axe, scheme) for scheme in ("light", "dark")] == [[], []]
+def test_history_fits_a_phone_and_is_accessible_in_both_colour_schemes(open_timeline, axe):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    timeline.page.set_viewport_size({"width": 390, "height": 844})
+    timeline.page.click("#list summary")
+    timeline.page.wait_for_selector("#list tbody tr")
+    assert timeline.page.evaluate("document.documentElement.scrollWidth") <= 390
+    assert [serious_faults(timeline.page, axe, scheme) for scheme in ("light", "dark")] == [[], []]
 
 
-def test_hostile_texts_are_shown_and_do_nothing(opened):
+def test_hostile_texts_are_shown_and_do_nothing(open_timeline):
     bad = "</script><img src=x onerror=alert(1)>\u2028<script>alert(2)</script>"
     history = History.of(
         [
@@ -228,19 +228,21 @@ def test_hostile_texts_are_shown_and_do_nothing(opened):
             FaultEvent(bad, "x", 5),
         ]
     )
-    shown = opened(Chapter(bad, history, Verdict("held", bad), bad, (bad,)), *notes_and_full())
-    assert "<img src=x onerror=alert(1)>" in shown.press("ArrowRight")
-    shown.page.click("#list summary")
-    assert shown.page.locator("img").count() == 0
-    assert shown.wrong == []
-    assert len(shown.asked) == 1  # the page itself
+    timeline = open_timeline(
+        Chapter(bad, history, Verdict("held", bad), bad, (bad,)), *naive_and_correct_chapters()
+    )
+    assert "<img src=x onerror=alert(1)>" in timeline.press("ArrowRight")
+    timeline.page.click("#list summary")
+    assert timeline.page.locator("img").count() == 0
+    assert timeline.wrong == []
+    assert len(timeline.asked) == 1  # the page itself
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_the_picture_is_drawn_in_both_schemes(scheme, opened):
-    shown = opened(*notes_and_full())
-    shown.page.emulate_media(color_scheme=scheme)
-    colours = shown.page.evaluate(
+def test_the_picture_is_drawn_in_both_schemes(scheme, open_timeline):
+    timeline = open_timeline(*naive_and_correct_chapters())
+    timeline.page.emulate_media(color_scheme=scheme)
+    colours = timeline.page.evaluate(
         """() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(() => {
             const { data } = canvas.getContext("2d").getImageData(0, 0, canvas.width, canvas.height);
             const seen = new Set();
@@ -252,17 +254,21 @@ def test_the_picture_is_drawn_in_both_schemes(scheme, opened):
     assert (colours[1] > 200) == (scheme == "light")
 
 
-def test_timeline_prints_on_one_page(opened):
-    for chapters in (notes_and_full(), (Chapter("load", large(), check_registers(large())),)):
-        shown = opened(*chapters)
-        printed = shown.page.pdf(prefer_css_page_size=True)
+def test_timeline_prints_on_one_page(open_timeline):
+    for chapters in (
+        naive_and_correct_chapters(),
+        (Chapter("load", history_of_length(), check_registers(history_of_length())),),
+    ):
+        timeline = open_timeline(*chapters)
+        printed = timeline.page.pdf(prefer_css_page_size=True)
         assert len(re.findall(rb"/Type\s*/Page\b", printed)) == 1
-        assert shown.wrong == []
+        assert timeline.wrong == []
 
 
-def test_frame_time_grows_at_most_linearly_with_the_operations(opened):
+def test_frame_time_grows_at_most_linearly_with_the_operations(open_timeline):
     few, many = (
-        opened(Chapter("load", history, check_registers(history))) for history in (large(200), large(2_000))
+        open_timeline(Chapter("load", history, check_registers(history)))
+        for history in (history_of_length(200), history_of_length(2_000))
     )
     # Alternate between the pages, so that other load on the machine slows both equally.
     frames = [(frame_ms(many, step), frame_ms(few, step)) for step in range(16)]
@@ -273,9 +279,9 @@ def test_frame_time_grows_at_most_linearly_with_the_operations(opened):
     assert many.wrong == []
 
 
-def frame_ms(shown, step):
+def frame_ms(timeline, step):
     """Return the milliseconds that one frame takes to draw. The steps zoom in, pan, and then zoom out."""
-    shown.page.evaluate(
+    timeline.page.evaluate(
         """(step) => new Promise((resolve) => {
             const box = chart.getBoundingClientRect();
             const zoom = step < 4 || step >= 12;
@@ -288,4 +294,4 @@ def frame_ms(shown, step):
         })""",
         step,
     )
-    return shown.drawing_ms[1]
+    return timeline.drawing_ms[1]

@@ -18,7 +18,7 @@ from app.web.server import ListenerLimits, serve
 PATIENCE_S = 20.0
 
 
-class Door:
+class EchoServer:
     """A server in its own green thread that echoes the request body, or blocks on requests for /hold."""
 
     def __init__(self, limits):
@@ -73,7 +73,7 @@ class Door:
         for connection in self.callers:
             with suppress(OSError):  # it may have been closed by the other side
                 connection.shutdown(socket.SHUT_WR)
-            heard(connection)
+            read_until_closed(connection)
             connection.close()
         self.server.kill()
         while any(connection.fileno() >= 0 for connection in self.accepted):
@@ -81,21 +81,21 @@ class Door:
 
 
 @pytest.fixture
-def open_door():
+def start_server():
     """Yield a function that starts a server with the given limits."""
-    doors = []
+    servers = []
 
     def opened(**limits):
-        doors.append(Door(ListenerLimits(**limits)))
-        return doors[-1]
+        servers.append(EchoServer(ListenerLimits(**limits)))
+        return servers[-1]
 
     with eventlet.Timeout(PATIENCE_S):
         yield opened
-    for door in doors:
-        door.close()
+    for server in servers:
+        server.close()
 
 
-def heard(connection):
+def read_until_closed(connection):
     """Return everything that is received until the connection closes."""
     received = bytearray()
     with suppress(ConnectionError):
@@ -108,35 +108,37 @@ GET = b"GET / HTTP/1.1\r\nConnection: close\r\n\r\n"
 
 
 @pytest.mark.parametrize("started", [b"", b"GET / HT", b"GET / HTTP/1.1\r\nX: "])
-def test_a_connection_without_a_complete_request_is_evicted(open_door, started):
-    door = open_door(connections=20)
-    waiting = [door.say(started) for _ in range(200)]
+def test_a_connection_without_a_complete_request_is_evicted(start_server, started):
+    server = start_server(connections=20)
+    waiting = [server.say(started) for _ in range(200)]
 
-    assert heard(door.say(GET)).startswith(b"HTTP/1.1 200 ")
-    assert heard(waiting[0]) == b"", "the oldest has gone"
+    assert read_until_closed(server.say(GET)).startswith(b"HTTP/1.1 200 ")
+    assert read_until_closed(waiting[0]) == b"", "the oldest has gone"
 
 
 @pytest.mark.linux("client addresses other than 127.0.0.1")
-def test_connections_per_address_are_limited(open_door):
-    door = open_door(connections=20)
-    door.hold(15)
+def test_connections_per_address_are_limited(start_server):
+    server = start_server(connections=20)
+    server.hold(15)
 
-    head, _, body = heard(door.say(GET)).partition(b"\r\n\r\n")
+    head, _, body = read_until_closed(server.say(GET)).partition(b"\r\n\r\n")
     assert head.startswith(b"HTTP/1.1 429 ")
     assert b"Retry-After: 2" in head
     assert "your address" in json.loads(body)["error"]
-    assert heard(door.say(GET, "127.0.0.2")).startswith(b"HTTP/1.1 200 "), "another one comes in"
+    assert read_until_closed(server.say(GET, "127.0.0.2")).startswith(b"HTTP/1.1 200 "), (
+        "another one comes in"
+    )
 
 
 @pytest.mark.linux("client addresses other than 127.0.0.1")
-def test_a_full_server_answers_503_until_it_has_room(open_door):
-    door = open_door(connections=20)
-    door.hold(15)
-    door.hold(5, "127.0.0.2")
+def test_a_full_server_answers_503_until_it_has_room(start_server):
+    server = start_server(connections=20)
+    server.hold(15)
+    server.hold(5, "127.0.0.2")
 
-    assert heard(door.say(GET, "127.0.0.3")).startswith(b"HTTP/1.1 503 ")
-    door.let_go.send()
-    while not heard(door.say(GET, "127.0.0.3")).startswith(b"HTTP/1.1 200 "):
+    assert read_until_closed(server.say(GET, "127.0.0.3")).startswith(b"HTTP/1.1 503 ")
+    server.let_go.send()
+    while not read_until_closed(server.say(GET, "127.0.0.3")).startswith(b"HTTP/1.1 200 "):
         eventlet.sleep(0.01)
 
 
@@ -144,18 +146,18 @@ def test_a_full_server_answers_503_until_it_has_room(open_door):
     "request_", [b"POST / HTTP/1.1\r\nContent-Length: 9000\r\n\r\nabc", b"GET /large HTTP/1.1\r\n\r\n"]
 )
 @pytest.mark.linux("client addresses other than 127.0.0.1")
-def test_a_stalled_client_is_evicted(open_door, monkeypatch, request_):
+def test_a_stalled_client_is_evicted(start_server, monkeypatch, request_):
     """Its body doesn't arrive, or it doesn't read the response. A client that isn't stalled stays."""
     monkeypatch.setattr("app.web.connection_limits._STEP_S", 0.3)
-    door = open_door(connections=20)
-    door.hold(1)
+    server = start_server(connections=20)
+    server.hold(1)
     for number in range(19):
-        door.say(request_, f"127.0.0.{2 + number % 2}")
+        server.say(request_, f"127.0.0.{2 + number % 2}")
 
-    while not heard(door.say(GET, "127.0.0.4")).startswith(b"HTTP/1.1 200 "):
+    while not read_until_closed(server.say(GET, "127.0.0.4")).startswith(b"HTTP/1.1 200 "):
         eventlet.sleep(0.05)
-    door.let_go.send()
-    assert door.callers[0].recv(4096).startswith(b"HTTP/1.1 200 ")
+    server.let_go.send()
+    assert server.callers[0].recv(4096).startswith(b"HTTP/1.1 200 ")
 
 
 @pytest.mark.parametrize(
@@ -166,9 +168,9 @@ def test_a_stalled_client_is_evicted(open_door, monkeypatch, request_):
     ],
     ids=["requests", "chunks"],
 )
-def test_a_client_that_sends_much_at_once_does_not_starve_others(open_door, much):
-    door = open_door()
-    turns, ended = 0, eventlet.spawn(heard, door.say(much + GET))
+def test_a_client_that_sends_much_at_once_does_not_starve_others(start_server, much):
+    server = start_server()
+    turns, ended = 0, eventlet.spawn(read_until_closed, server.say(much + GET))
 
     while not ended.dead:
         eventlet.sleep(0)
@@ -177,12 +179,12 @@ def test_a_client_that_sends_much_at_once_does_not_starve_others(open_door, much
     assert turns > 500
 
 
-def test_a_truncated_request_head_is_not_handled(open_door):
-    door = open_door()
-    connection = door.say(b"POST /hold HTTP/1.1\r\nOrigin: http://ev")
+def test_a_truncated_request_head_is_not_handled(start_server):
+    server = start_server()
+    connection = server.say(b"POST /hold HTTP/1.1\r\nOrigin: http://ev")
     connection.shutdown(socket.SHUT_WR)
-    assert heard(connection) == b""
-    assert door.held == 0
+    assert read_until_closed(connection) == b""
+    assert server.held == 0
 
 
 @pytest.mark.parametrize(
@@ -193,9 +195,9 @@ def test_a_truncated_request_head_is_not_handled(open_door):
     ],
     ids=["a head", "a body"],
 )
-def test_a_slowly_sent_head_or_body_times_out(open_door, limit, begun, more, ending):
-    connection = open_door(**{limit: 0.3, "silence_s": PATIENCE_S}).say(begun)
-    answer = eventlet.spawn(heard, connection)
+def test_a_slowly_sent_head_or_body_times_out(start_server, limit, begun, more, ending):
+    connection = start_server(**{limit: 0.3, "silence_s": PATIENCE_S}).say(begun)
+    answer = eventlet.spawn(read_until_closed, connection)
     with suppress(ConnectionError):
         while not answer.dead:
             connection.sendall(more)
@@ -203,36 +205,36 @@ def test_a_slowly_sent_head_or_body_times_out(open_door, limit, begun, more, end
     assert answer.wait()[:13] == ending
 
 
-def test_draining_an_unread_body_times_out(open_door):
-    door = open_door(body_s=0.3, silence_s=PATIENCE_S)
-    connection = door.say(b"POST /unread HTTP/1.1\r\nContent-Length: 9000000\r\n\r\nabc")
-    assert heard(connection).startswith(b"HTTP/1.1 200 ")
+def test_draining_an_unread_body_times_out(start_server):
+    server = start_server(body_s=0.3, silence_s=PATIENCE_S)
+    connection = server.say(b"POST /unread HTTP/1.1\r\nContent-Length: 9000000\r\n\r\nabc")
+    assert read_until_closed(connection).startswith(b"HTTP/1.1 200 ")
 
 
-def test_idle_time_between_requests_does_not_count_for_the_head_timeout(open_door):
-    door = open_door(head_s=0.2, silence_s=PATIENCE_S)
-    connection = door.say(b"GET / HTTP/1.1\r\n\r\n")
+def test_idle_time_between_requests_does_not_count_for_the_head_timeout(start_server):
+    server = start_server(head_s=0.2, silence_s=PATIENCE_S)
+    connection = server.say(b"GET / HTTP/1.1\r\n\r\n")
     while b"well" not in connection.recv(1 << 20):
         pass
     eventlet.sleep(0.4)  # what is tested: longer than a head may take
     connection.sendall(GET)
-    assert heard(connection).startswith(b"HTTP/1.1 200 ")
+    assert read_until_closed(connection).startswith(b"HTTP/1.1 200 ")
 
 
 @pytest.mark.parametrize("why", [errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ECONNABORTED, errno.EPROTO])
-def test_the_server_survives_a_failed_accept(open_door, monkeypatch, why):
-    door = open_door()
-    accept, failures = door.listener.accept, iter([why] * 3)
+def test_the_server_survives_a_failed_accept(start_server, monkeypatch, why):
+    server = start_server()
+    accept, failures = server.listener.accept, iter([why] * 3)
 
     def failing():
         for number in failures:
             raise OSError(number, "not now")
         return accept()
 
-    monkeypatch.setattr(door.listener, "accept", failing)
-    door.say(b"")
+    monkeypatch.setattr(server.listener, "accept", failing)
+    server.say(b"")
 
-    assert heard(door.say(GET)).startswith(b"HTTP/1.1 200 ")
+    assert read_until_closed(server.say(GET)).startswith(b"HTTP/1.1 200 ")
 
 
 def test_a_stalled_body_gets_408():
@@ -259,7 +261,7 @@ def test_too_few_workers_suggests_checking_nodes_only_in_kubernetes(api, names_n
 @pytest.mark.parametrize(
     "head", [b"\x16\x03\x01\x02\x00\r\n\r\n", b"GET\r\n\r\n", b"GET / HTTP/9.9\r\n\r\n", b"A B C D\r\n\r\n"]
 )
-def test_a_malformed_request_gets_a_json_error(open_door, head):
-    head, _, body = heard(open_door().say(head)).partition(b"\r\n\r\n")
+def test_a_malformed_request_gets_a_json_error(start_server, head):
+    head, _, body = read_until_closed(start_server().say(head)).partition(b"\r\n\r\n")
     assert head.split()[1] in (b"400", b"505")
     assert json.loads(body)["error"]

@@ -11,7 +11,7 @@ from app.mapreduce.volume import Volume
 from app.web.pod_status import PodStatusView
 from app.zookeeper import paths
 from app.zookeeper.reconcile import ActiveErrors
-from tests.app.mapreduce.job_cast import JOB_ID, MANIFEST
+from tests.app.mapreduce.job_participants import JOB_ID, MANIFEST
 
 pytestmark = pytest.mark.servers("simulated")
 

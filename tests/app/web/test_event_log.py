@@ -13,111 +13,111 @@ from app.web.what_happened_log import EventLog, now_ms
 
 
 @pytest.fixture
-def chronicle(tmp_path):
+def event_log(tmp_path):
     return EventLog(tmp_path / "page.json", lambda key: None)
 
 
-def spans(chronicle, kind):
+def event_intervals(event_log, kind):
     """Return the pod, start and end of each event of this kind."""
-    return [(event["pod"], event["at"], event["to"]) for event in chronicle.view if event["kind"] == kind]
+    return [(event["pod"], event["at"], event["to"]) for event in event_log.view if event["kind"] == kind]
 
 
-def test_a_leaders_term_ends_at_its_crash_not_at_the_next_election(chronicle):
+def test_a_leaders_term_ends_at_its_crash_not_at_the_next_election(event_log):
     now = now_ms()
-    chronicle.record_new_master("worker-1", 1, now - 60_000)
-    chronicle.record_new_master("worker-2", 2, now - 2_000)  # the crash is heard of later
-    chronicle.replace_ongoing("fault", {"worker-1": ("crash", "worker-1 has crashed", now - 9_000)})
+    event_log.record_new_master("worker-1", 1, now - 60_000)
+    event_log.record_new_master("worker-2", 2, now - 2_000)  # the crash is heard of later
+    event_log.replace_ongoing("fault", {"worker-1": ("crash", "worker-1 has crashed", now - 9_000)})
 
-    assert spans(chronicle, "leader") == [
+    assert event_intervals(event_log, "leader") == [
         ("worker-1", now - 60_000, now - 9_000),
         ("worker-2", now - 2_000, None),
     ]
 
 
-def test_only_a_fault_that_lasts_until_the_next_leader_ends_a_term(chronicle, monkeypatch):
+def test_only_a_fault_that_lasts_until_the_next_leader_ends_a_term(event_log, monkeypatch):
     began = now_ms()
 
     def at(seconds):
         monkeypatch.setattr(module, "now_ms", lambda: began + 1000 * seconds)
         return began + 1000 * seconds
 
-    chronicle.record_new_master("worker-1", 1, at(0))
-    chronicle.replace_ongoing("fault", {"worker-1": ("cut", "cut off", at(5))})
+    event_log.record_new_master("worker-1", 1, at(0))
+    event_log.replace_ongoing("fault", {"worker-1": ("cut", "cut off", at(5))})
     at(10)
-    chronicle.replace_ongoing("fault", {})  # it has survived that
-    chronicle.replace_ongoing("fault", {"worker-1": ("crash", "crashed", at(95))})
-    chronicle.record_new_master("worker-2", 2, at(101))
-    chronicle.replace_ongoing("fault", {"worker-2": ("crash", "crashed", at(110))})
+    event_log.replace_ongoing("fault", {})  # it has survived that
+    event_log.replace_ongoing("fault", {"worker-1": ("crash", "crashed", at(95))})
+    event_log.record_new_master("worker-2", 2, at(101))
+    event_log.replace_ongoing("fault", {"worker-2": ("crash", "crashed", at(110))})
 
-    assert spans(chronicle, "leader") == [
+    assert event_intervals(event_log, "leader") == [
         ("worker-1", began, began + 95_000),
         ("worker-2", began + 101_000, None),
     ]
 
-    chronicle.record_new_master("worker-3", 3, at(300))  # nobody could lead for longer than the strip shows
+    event_log.record_new_master("worker-3", 3, at(300))  # nobody could lead for longer than the strip shows
 
-    assert spans(chronicle, "leader") == [("worker-3", began + 300_000, None)]
+    assert event_intervals(event_log, "leader") == [("worker-3", began + 300_000, None)]
 
 
-def test_a_fault_ends_when_it_is_no_longer_reported(chronicle):
+def test_a_fault_ends_when_it_is_no_longer_reported(event_log):
     now = now_ms()
-    chronicle.replace_ongoing("gone", {"worker-1": ("gone", "gone", now - 9_000)})
-    chronicle.replace_ongoing("fault", {"worker-1": ("cut", "cut off", now - 9_500)})
+    event_log.replace_ongoing("gone", {"worker-1": ("gone", "gone", now - 9_000)})
+    event_log.replace_ongoing("fault", {"worker-1": ("cut", "cut off", now - 9_500)})
 
-    chronicle.replace_ongoing("gone", {}, {"worker-1": now - 4_000})
+    event_log.replace_ongoing("gone", {}, {"worker-1": now - 4_000})
 
-    assert spans(chronicle, "gone") == [("worker-1", now - 9_000, now - 4_000)]
-    assert spans(chronicle, "cut") == [("worker-1", now - 9_500, None)]
+    assert event_intervals(event_log, "gone") == [("worker-1", now - 9_000, now - 4_000)]
+    assert event_intervals(event_log, "cut") == [("worker-1", now - 9_500, None)]
 
 
 @pytest.fixture
-def master(chronicle, tmp_path, monkeypatch):
-    """Return a function that creates the bench of a new master."""
+def new_quorum_panel(event_log, tmp_path, monkeypatch):
+    """Return a function that creates the quorum panel of a new master."""
     monkeypatch.setattr(
         quorum_panel, "ReplicaView", lambda *_: MagicMock(hosts={1: "worker-1", 3: "worker-3"})
     )
-    return partial(quorum_panel.QuorumPanel, MagicMock(), None, tmp_path, MagicMock(), MagicMock(), chronicle)
+    return partial(quorum_panel.QuorumPanel, MagicMock(), None, tmp_path, MagicMock(), MagicMock(), event_log)
 
 
-def test_a_fault_is_recorded_once_across_masters_and_ends_on_recovery(master):
+def test_a_fault_is_recorded_once_across_masters_and_ends_on_recovery(new_quorum_panel):
     crash, cut = {"worker-1": {"fault": "crash"}}, {"worker-3": {"fault": "cut"}}
-    master().apply_fault(crash | cut)
-    master().apply_fault(crash)
-    master().apply_fault({}, silent={"worker-1"})
-    master().apply_fault(crash)
+    new_quorum_panel().apply_fault(crash | cut)
+    new_quorum_panel().apply_fault(crash)
+    new_quorum_panel().apply_fault({}, silent={"worker-1"})
+    new_quorum_panel().apply_fault(crash)
 
-    (bench := master()).apply_fault({})
+    (panel := new_quorum_panel()).apply_fault({})
 
-    faults = read_history(bench.history().splitlines()).faults
+    faults = read_history(panel.history().splitlines()).faults
     assert " ".join(fault.op + fault.value[6:] for fault in faults) == "crash-1 cut-3 heal-3 restart-1"
     assert all(fault.to_ns for fault in timeline(faults))
 
 
-def test_a_round_without_writes_is_passed_to_the_next_master(master, tmp_path, monkeypatch):
+def test_a_round_without_writes_is_passed_to_the_next_master(new_quorum_panel, tmp_path, monkeypatch):
     monkeypatch.setattr(quorum_panel, "_LATE_S", 10**6)  # no ZooKeeper here to delete old rounds from
-    master().turn({"w": 2, "r": 2})
+    new_quorum_panel().turn({"w": 2, "r": 2})
 
     assert quorum_panel.Round.latest(tmp_path) == quorum_panel.Round(2, 2, 2), (
         "older rounds' replicas would be its own"
     )
 
 
-def test_a_path_cut_by_a_former_master_is_healed_under_the_next(chronicle, master):
-    master()._partition([3])
-    assert [(pod, to) for pod, _, to in spans(chronicle, "path cut")] == [("worker-3", None)]
+def test_a_path_cut_by_a_former_master_is_healed_under_the_next(event_log, new_quorum_panel):
+    new_quorum_panel()._partition([3])
+    assert [(pod, to) for pod, _, to in event_intervals(event_log, "path cut")] == [("worker-3", None)]
 
-    master().apply_fault({})
+    new_quorum_panel().apply_fault({})
 
-    ((_, began, ended),) = spans(chronicle, "path cut")
+    ((_, began, ended),) = event_intervals(event_log, "path cut")
     assert began <= ended
 
 
-def test_the_next_master_shows_only_the_last_two_minutes(chronicle, tmp_path, monkeypatch):
+def test_the_next_master_shows_only_the_last_two_minutes(event_log, tmp_path, monkeypatch):
     now = now_ms()
-    chronicle.note("old", "upload", "long ago", now - 121_000)
-    chronicle.note("new", "upload", "just now", now - 100_000)
-    chronicle.kept["trail"] = {"job": "a"}
-    chronicle._save()
+    event_log.note("old", "upload", "long ago", now - 121_000)
+    event_log.note("new", "upload", "just now", now - 100_000)
+    event_log.kept["trail"] = {"job": "a"}
+    event_log._save()
 
     following = EventLog(tmp_path / "page.json", lambda key: None)
 
@@ -127,6 +127,6 @@ def test_the_next_master_shows_only_the_last_two_minutes(chronicle, tmp_path, mo
     assert following.view == []
 
 
-def test_a_torn_file_gives_an_empty_chronicle(tmp_path):
+def test_a_torn_file_gives_an_empty_event_log(tmp_path):
     (tmp_path / "page.json").write_text('{"events": {', encoding="utf-8")
     assert EventLog(tmp_path / "page.json", lambda key: None).view == []

@@ -12,12 +12,12 @@ FILE = b'form-data; name="image"; filename="a.png"'
 
 
 @pytest.fixture
-def received(tmp_path):
+def receive_form(tmp_path):
     """Yield a function that receives a form made of (header, content) parts and returns the upload."""
     disk = UploadDisk(tmp_path / "own", Volume(tmp_path / "shared"))
     spools = []
 
-    def received(*parts, kind="multipart/form-data; boundary=x", **environ):
+    def receive_form(*parts, kind="multipart/form-data; boundary=x", **environ):
         body = (
             b"".join(b"--x\r\nContent-Disposition: %s\r\n\r\n%s\r\n" % part for part in parts) + b"--x--\r\n"
         )
@@ -28,7 +28,7 @@ def received(tmp_path):
         spools.append(found.spool)
         return found
 
-    yield received
+    yield receive_form
     for spool in spools:
         spool.close()
 
@@ -50,8 +50,8 @@ def received(tmp_path):
         (b'filename=""', "unnamed"),
     ],
 )
-def test_a_file_name_is_decoded_in_every_client_encoding(received, head, name):
-    assert received((b'form-data; name="image"; ' + head, b"data")).name == name
+def test_a_file_name_is_decoded_in_every_client_encoding(receive_form, head, name):
+    assert receive_form((b'form-data; name="image"; ' + head, b"data")).name == name
 
 
 @pytest.mark.parametrize(
@@ -64,30 +64,30 @@ def test_a_file_name_is_decoded_in_every_client_encoding(received, head, name):
         "🏴󠁧󠁢󠁥󠁮󠁧󠁿❤\ufe0f.png",
     ],
 )
-def test_a_file_name_keeps_its_unicode_spaces_and_joiners(received, name):
-    assert received((f'form-data; name="image"; filename="{name}"'.encode(), b"data")).name == name
+def test_a_file_name_keeps_its_unicode_spaces_and_joiners(receive_form, name):
+    assert receive_form((f'form-data; name="image"; filename="{name}"'.encode(), b"data")).name == name
 
 
-def test_control_characters_are_removed_from_a_file_name(received):
+def test_control_characters_are_removed_from_a_file_name(receive_form):
     head = 'form-data; name="image"; filename="a\u202egnp\u2028\x7f\x85.exe"'
-    assert received((head.encode(), b"data")).name == "agnp.exe"
+    assert receive_form((head.encode(), b"data")).name == "agnp.exe"
 
 
 @pytest.mark.parametrize("kind", ["Multipart/Form-Data; Boundary=x", 'multipart/FORM-DATA;boundary="x"'])
-def test_the_media_type_is_case_insensitive(received, kind):
-    assert received((FILE, b"data"), kind=kind).spool.size == 4
+def test_the_media_type_is_case_insensitive(receive_form, kind):
+    assert receive_form((FILE, b"data"), kind=kind).spool.size == 4
 
 
-def test_a_field_may_repeat_only_with_the_same_value(received):
+def test_a_field_may_repeat_only_with_the_same_value(receive_form):
     job = b'form-data; name="job"'
-    assert received((job, b" wordcount\n"), (FILE, b"data"), (job, b"wordcount")).fields == {
+    assert receive_form((job, b" wordcount\n"), (FILE, b"data"), (job, b"wordcount")).fields == {
         "job": "wordcount"
     }
     with pytest.raises(BadRequest, match="'job' appears twice"):
-        received((job, b"wordcount"), (FILE, b"data"), (job, b"equalize"))
+        receive_form((job, b"wordcount"), (FILE, b"data"), (job, b"equalize"))
 
 
-def test_a_request_without_a_length_gets_411(received):
+def test_a_request_without_a_length_gets_411(receive_form):
     with pytest.raises(BadRequest, match="Content-Length") as endless:
-        received((FILE, b"data"), CONTENT_LENGTH="")
+        receive_form((FILE, b"data"), CONTENT_LENGTH="")
     assert endless.value.status == 411

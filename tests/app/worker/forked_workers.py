@@ -19,7 +19,7 @@ from tests.commands import ROOT
 
 
 @dataclass(frozen=True)
-class Forked:
+class ForkedCommand:
     """A worker's command that acts like ``cd tree && env settings python -m module arguments``."""
 
     module: str = "app"
@@ -28,11 +28,11 @@ class Forked:
     tree: Path = ROOT
 
 
-WORKER = Forked()
+WORKER = ForkedCommand()
 
 
 class ForkingDirectory(GuardedDirectory):
-    """A guarded directory that also starts ``Forked`` commands, with one fork server for each source tree."""
+    """A guarded directory that also starts a ``ForkedCommand``, with one fork server per source tree."""
 
     def __init__(self):
         self._servers = {}
@@ -43,7 +43,7 @@ class ForkingDirectory(GuardedDirectory):
             server.close()
 
     def start(self, command, log, cwd, env=None):
-        if not isinstance(command, Forked):
+        if not isinstance(command, ForkedCommand):
             return super().start(command, log, cwd, env)
         if command.tree not in self._servers:
             self._servers[command.tree] = _ForkServer(command.tree)

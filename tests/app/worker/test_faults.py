@@ -16,7 +16,7 @@ from app.consistency.engine.disk import sha256
 from app.consistency.engine.transactions import Outcome
 from app.zookeeper import client as zk, paths
 from tests.app.worker.conftest import as_file, is_equalized, noise
-from tests.app.worker.forked_workers import Forked
+from tests.app.worker.forked_workers import ForkedCommand
 from tests.client import PATIENCE_S, TRIES, AbortedError
 from tests.conftest import until, visit
 
@@ -33,7 +33,7 @@ def picture(cluster):
     return noise(*SHAPE)
 
 
-def is_right(cluster, job_id, picture):
+def has_correct_result(cluster, job_id, picture):
     """Assert that the job's result is correct and that only its record remains, then return True."""
     assert is_equalized(cluster.result(job_id), picture)
     cluster.heal()  # a dead worker's disk keeps its copies until it is back
@@ -55,7 +55,7 @@ def test_job_survives_the_crash_of_the_master_and_a_worker_at_once(cluster, pict
         victim.send(signal.SIGKILL)
     assert all(victim.gone(time.monotonic() + PATIENCE_S) for victim in victims)
 
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 @pytest.mark.slow
@@ -73,7 +73,7 @@ def test_an_upload_survives_the_backup_that_dies_before_its_ack(cluster, picture
 
     # An aborted id stays aborted: then the client has been told so, and takes a new one.
     job_id = cluster.stored(data) if is_aborted(sending) else sending.result()
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 @pytest.mark.slow
@@ -113,7 +113,7 @@ def test_acknowledged_upload_survives_losing_primary_and_shared_copy(cluster):
         for file in cluster.workers.shared_dir.glob(kept):
             file.unlink(missing_ok=True)  # the job may end meanwhile
 
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 @pytest.mark.slow
@@ -124,7 +124,7 @@ def test_shared_copy_truncated_in_mid_job_is_restored(cluster, picture):
                 with file.open("r+b") as opened:
                     opened.truncate(picture.size * 15 // 16)
 
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 @pytest.mark.slow
@@ -133,7 +133,7 @@ def test_a_result_that_is_damaged_is_computed_again(cluster, picture):
         bands = list(cluster.workers.shared_dir.glob(f"jobs/{job_id}/equalize.*"))
         bands[0].write_bytes(b"other bytes")
 
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 # --- one request is one job -------------------------------------------------------------------------------
@@ -215,13 +215,13 @@ def test_graceful_shutdown_hands_over_before_the_session_could_expire(cluster_of
     assert time.monotonic() - began < LONG_SESSION_S
     assert master.gone(time.monotonic() + PATIENCE_S)
     assert master.ended().endswith("status 0")
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 @pytest.fixture
 def cluster_of_long_sessions(cluster):
     """Workers whose session timeout is far longer than a handover takes, even on a busy machine."""
-    cluster.restart_all(command=Forked(settings={"SESSION_TIMEOUT_S": f"{LONG_SESSION_S:g}"}))
+    cluster.restart_all(command=ForkedCommand(settings={"SESSION_TIMEOUT_S": f"{LONG_SESSION_S:g}"}))
     yield cluster
     cluster.restart_all()
 
@@ -245,7 +245,7 @@ def test_job_with_a_lost_upload_waits_for_a_copy_and_blocks_no_other(cluster, pi
     cluster.kill(back)
     shutil.copytree(tmp_path / "kept", back.backup_dir, dirs_exist_ok=True)
     cluster.heal()
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 @pytest.mark.slow

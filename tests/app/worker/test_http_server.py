@@ -24,7 +24,7 @@ STREAMS = 100  # app/web/routes.py
 
 
 @pytest.fixture
-def callers():
+def open_connections():
     """An exit stack that closes the test's connections. The descriptor limit is raised to fit them."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(2048, hard)), hard))
@@ -33,16 +33,16 @@ def callers():
     resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
-def call(callers, port, said=b"", address="127.0.0.1"):
+def connect_and_send(open_connections, port, said=b"", address="127.0.0.1"):
     """Open a connection from the source ``address``, send the bytes, and return the connection."""
-    connection = callers.enter_context(
+    connection = open_connections.enter_context(
         socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S, source_address=(address, 0))
     )
     connection.sendall(said)
     return connection
 
 
-def answered(connection):
+def read_status_and_error(connection):
     """Read the response, and return its status and its error message."""
     with connection.makefile("rb") as file:
         head, _, body = file.read().partition(b"\r\n\r\n")
@@ -62,22 +62,22 @@ BEGUN += b"Content-Type: multipart/form-data; boundary=x\r\n\r\n--x"
         "idle connections and unfinished heads",
     ],
 )
-def test_stalled_connections_do_not_block_probes_or_uploads(cluster, callers, crowd):
+def test_stalled_connections_do_not_block_probes_or_uploads(cluster, open_connections, crowd):
     master = cluster.who("master")
     cluster.warm([master])  # do not time the start of the process that checks the upload
     if crowd == "unfinished uploads":
         for number in range(300):
-            call(callers, master.port, BEGUN, f"127.0.0.{2 + number % 2}")
+            connect_and_send(open_connections, master.port, BEGUN, f"127.0.0.{2 + number % 2}")
     else:
         for _ in range(400):
-            call(callers, master.port)
+            connect_and_send(open_connections, master.port)
         for _ in range(270):
-            call(callers, master.port, b"GET / HTTP/1.1\r\nHost: localhost\r\nX-Never: ")
+            connect_and_send(open_connections, master.port, b"GET / HTTP/1.1\r\nHost: localhost\r\nX-Never: ")
     for _ in range(60):
-        call(callers, master.probe_port or 0)
+        connect_and_send(open_connections, master.probe_port or 0)
 
     for probe in ("healthz", "readyz"):
-        assert is_probed(f"http://127.0.0.1:{master.probe_port}/{probe}")
+        assert probe_succeeds(f"http://127.0.0.1:{master.probe_port}/{probe}")
     picture, began = noise(60, 80), time.monotonic()
     with httpx.Client(timeout=UPLOAD_S, trust_env=False) as newcomer:
         answer = None
@@ -88,7 +88,7 @@ def test_stalled_connections_do_not_block_probes_or_uploads(cluster, callers, cr
     assert is_equalized(cluster.result(answer.json()["job_id"]), picture)
 
 
-def is_probed(url):
+def probe_succeeds(url):
     """Return whether the probe succeeds as a kubelet runs it: three attempts of one second each."""
     for _ in range(3):
         with suppress(httpx.TransportError):
@@ -106,11 +106,11 @@ def test_the_probes_have_a_listener_of_their_own(cluster):
 
 @pytest.mark.slow
 @pytest.mark.linux("limiting another process's descriptors")
-def test_worker_survives_running_out_of_file_descriptors(cluster, callers):
+def test_worker_survives_running_out_of_file_descriptors(cluster, open_connections):
     worker = cluster.who("worker")
     before = limit_descriptors(worker, spare=3)
     try:
-        waiting = [call(callers, worker.port) for _ in range(60)]
+        waiting = [connect_and_send(open_connections, worker.port) for _ in range(60)]
         answer = httpx.get(f"{worker.url}/readyz", timeout=AT_ONCE_S, trust_env=False)
         assert answer.status_code == 200, "an older one that waits was closed for it"
         assert waiting[0].recv(1) == b""
@@ -164,17 +164,17 @@ def test_same_origin_post_through_a_host_rewriting_proxy_is_accepted(cluster):
 
 
 @pytest.mark.slow
-def test_event_streams_are_limited_and_closing_them_makes_room(cluster, callers):
+def test_event_streams_are_limited_and_closing_them_makes_room(cluster, open_connections):
     worker = cluster.who("worker")
     listen = b"GET /logs HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
 
     def one_more():
-        stream = call(callers, worker.port, listen)
+        stream = connect_and_send(open_connections, worker.port, listen)
         return None if b" 503 " in stream.recv(16, socket.MSG_PEEK) else stream
 
     # A stream from an earlier test may still count for a moment.
     streams = [eventually(one_more) for _ in range(STREAMS)]
-    status, sentence = answered(call(callers, worker.port, listen))
+    status, sentence = read_status_and_error(connect_and_send(open_connections, worker.port, listen))
 
     assert status == 503
     assert "event streams are open" in sentence
@@ -187,7 +187,7 @@ def test_event_streams_are_limited_and_closing_them_makes_room(cluster, callers)
 PART = b"--x\r\nContent-Disposition: form-data; name=image; filename=a\r\n\r\nabc"
 
 
-def test_truncated_upload_is_answered_with_400(cluster, callers):
+def test_truncated_upload_is_answered_with_400(cluster, open_connections):
     head = b"POST /upload HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
     kind = b"Content-Type: multipart/form-data; boundary=x\r\n"
     for rest in (
@@ -197,9 +197,9 @@ def test_truncated_upload_is_answered_with_400(cluster, callers):
         b"Content-Length: 9000\r\n\r\n" + PART,
         b"Content-Length: 9000\r\n\r\n",
     ):
-        connection = call(callers, cluster.who("master").port, head + kind + rest)
+        connection = connect_and_send(open_connections, cluster.who("master").port, head + kind + rest)
         connection.shutdown(socket.SHUT_WR)
-        status, sentence = answered(connection)
+        status, sentence = read_status_and_error(connection)
         assert status == 400, (rest, sentence)
         assert "incomplete" in sentence
 

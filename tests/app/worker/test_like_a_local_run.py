@@ -3,7 +3,7 @@
 import pytest
 
 from tests.app.jobs.job_table import ANSWER, REFUSED, RIGHT, STATEFUL, TEXT, local_output
-from tests.app.worker.forked_workers import Forked
+from tests.app.worker.forked_workers import ForkedCommand
 from tests.client import TRIES
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
@@ -12,14 +12,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 @pytest.fixture
 def workers(cluster, tmp_path):
     """Five workers that also have the jobs in ``tmp_path``."""
-    cluster.restart_all(command=Forked("proof.chaos.chaos_worker", (str(tmp_path),), {}))
+    cluster.restart_all(command=ForkedCommand("proof.chaos.chaos_worker", (str(tmp_path),), {}))
     try:
         yield cluster
     finally:
         cluster.restart_all()
 
 
-def outcome(workers, row):
+def output_or_error(workers, row):
     """Return the job's output as bytes, or its error as a text."""
     uploads = (workers.upload(TEXT, "text.txt", job=row.name) for _ in range(TRIES))
     answer = next(upload for upload in uploads if upload.status_code != 503).json()
@@ -33,10 +33,10 @@ def test_a_job_passes_locally_only_if_it_is_right_on_the_workers(workers, tmp_pa
     errors = {row: row.local_error(tmp_path) for row in (REFUSED | STATEFUL).values()}
 
     for row, output in outputs.items():
-        assert outcome(workers, row) == output == ANSWER, row.name
+        assert output_or_error(workers, row) == output == ANSWER, row.name
     for row in REFUSED.values():
-        reported = str(outcome(workers, row))
+        reported = str(output_or_error(workers, row))
         for sentence in (str(errors[row]), *getattr(errors[row], "__notes__", ())):
             assert sentence in reported, row.name
     for row in STATEFUL.values():  # it may be right by luck, if one process gets all calls
-        assert any(outcome(workers, row) != ANSWER for _ in range(TRIES)), row.name
+        assert any(output_or_error(workers, row) != ANSWER for _ in range(TRIES)), row.name

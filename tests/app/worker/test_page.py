@@ -1,9 +1,9 @@
 """This is a quick test of the page with five workers. tests/app/web/page tests each panel."""
 
-from tests.app.web.page.conftest import entrance, tab, tab_of
+from tests.app.web.page.conftest import forwarder_url, tab, tab_of
 from tests.app.worker.conftest import as_file, is_equalized, noise
 
-__all__ = ["entrance", "tab", "tab_of"]
+__all__ = ["forwarder_url", "tab", "tab_of"]
 
 
 def test_page_shows_the_roles_and_follows_an_upload_to_its_result(tab, cluster):

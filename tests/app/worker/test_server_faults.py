@@ -5,7 +5,7 @@ import time
 import pytest
 
 from tests.app.worker.conftest import as_file, five_workers, noise
-from tests.app.worker.test_faults import is_right, picture
+from tests.app.worker.test_faults import has_correct_result, picture
 from tests.conftest import laboratory, until
 
 __all__ = ["picture"]
@@ -36,7 +36,7 @@ def test_a_job_survives_ten_seconds_without_zookeeper(cluster, picture, servers)
     for server in (1, 2, 3):
         servers.restart(server)
 
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
 
 
 def test_job_and_results_survive_a_rolling_restart_of_zookeeper(cluster, picture, servers):
@@ -50,7 +50,7 @@ def test_job_and_results_survive_a_rolling_restart_of_zookeeper(cluster, picture
         servers.restart(server)
         servers.mend()  # wait until it serves again, because sessions expire without a majority
 
-    assert is_right(cluster, job_id, picture)
+    assert has_correct_result(cluster, job_id, picture)
     assert max(node["epoch"] or 0 for node in nodes(cluster)) >= epoch
     assert cluster.result(earlier), "its result is still kept"
 

@@ -10,7 +10,7 @@ import time
 import pytest
 
 from tests.app.worker.conftest import PATIENCE_S, as_file, is_equalized, noise
-from tests.app.worker.forked_workers import WORKER, Forked
+from tests.app.worker.forked_workers import WORKER, ForkedCommand
 from tests.commands import python
 from tests.k8s.test_documented_commands import lines_of
 from tests.released.commits import COMMITS, extract_release
@@ -27,10 +27,10 @@ def released(request, tmp_path):
     extract_release(request.param, tmp_path, "app")
     # Otherwise the job process of each worker would compile the same files.
     python("-m", "compileall", "-q", tmp_path, check=True)
-    return request.param, Forked(tree=tmp_path)
+    return request.param, ForkedCommand(tree=tmp_path)
 
 
-class Story:
+class UploadedPictures:
     """The pictures that users have uploaded, whose results must remain available."""
 
     def __init__(self, cluster):
@@ -76,24 +76,24 @@ def test_jobs_survive_a_rolling_downgrade_and_upgrade(released, cluster):
         words = line.replace("/shared", str(cluster.workers.shared_dir)).split()
         subprocess.run(words, check=True, timeout=60)
 
-    story = Story(cluster)
+    uploads = UploadedPictures(cluster)
     for _ in range(3):
-        story.upload()
-    story.ends_well()
+        uploads.upload()
+    uploads.ends_well()
     if release == FIRST:
         on_the_volume(protect)
-    story.upload()
-    story.ends_well()
+    uploads.upload()
+    uploads.ends_well()
 
-    story.leave_unfinished()
-    story.replace(command)
+    uploads.leave_unfinished()
+    uploads.replace(command)
     if release != FIRST:
-        story.ends_well()
+        uploads.ends_well()
 
-    story.leave_unfinished()
-    story.replace(WORKER)
+    uploads.leave_unfinished()
+    uploads.replace(WORKER)
     if release == FIRST:
         on_the_volume(restore)
-        story.ends_well()  # a job that is still running would add a link while the folder is removed
+        uploads.ends_well()  # a job that is still running would add a link while the folder is removed
         on_the_volume(remove)
-    story.ends_well()
+    uploads.ends_well()

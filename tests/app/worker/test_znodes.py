@@ -21,14 +21,14 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 from app.consistency.engine.disk import sha256
 from app.web.quorum_object_json import REGISTER
 from app.zookeeper import client as zk, paths
-from tests.app.worker.forked_workers import Forked
+from tests.app.worker.forked_workers import ForkedCommand
 from tests.client import PATIENCE_S
 from tests.conftest import until, visit
 
 pytestmark = pytest.mark.slow
 
 # These workers have a job that is slow on any machine: each piece takes a worker two seconds.
-SLOW = Forked("proof.chaos.chaos_worker")
+SLOW = ForkedCommand("proof.chaos.chaos_worker")
 PHASE = "dwelling"
 PIECES = 20
 HARMED_S = 0.2  # how long each znode stays damaged
@@ -79,19 +79,19 @@ def delete(client, path):
 
 
 @contextmanager
-def harmed(cluster, kind, path):
+def damaged_znode(cluster, kind, path):
     """Damage a znode for the duration of the block, and yield whether the znode existed."""
     with visit(cluster.hosts) as client:
         original = zk.retry_until_reply(client, lambda: snapshot(client, path), zk.Deadline(PATIENCE_S))
         if original is not None:
-            _harm(client, kind, original)
+            _damage(client, kind, original)
     yield original is not None
     if original is not None:
         with visit(cluster.hosts) as client:
-            zk.retry_until_reply(client, lambda: _mend(client, kind, original), zk.Deadline(PATIENCE_S))
+            zk.retry_until_reply(client, lambda: _repair(client, kind, original), zk.Deadline(PATIENCE_S))
 
 
-def _harm(client, kind, original):
+def _damage(client, kind, original):
     with suppress(NoNodeError, ConnectionLoss):  # the znode is gone already, or the outcome is unknown
         if kind == "written over":
             for data in BYTES:
@@ -106,7 +106,7 @@ def _harm(client, kind, original):
                     client.create(original.path, original.data)
 
 
-def _mend(client, kind, original):
+def _repair(client, kind, original):
     with suppress(NoNodeError, BadVersionError):  # its owner has repaired it meanwhile
         if kind == "written over":
             data, stat = client.get(original.path)
@@ -177,7 +177,7 @@ class OpenPage:
 
 
 @pytest.fixture(scope="module")
-def slow(cluster_of_five):
+def slow_job_cluster(cluster_of_five):
     """Five workers that also offer the slow job ``dwell``."""
     cluster_of_five.heal()
     cluster_of_five.restart_all(command=SLOW)
@@ -185,21 +185,21 @@ def slow(cluster_of_five):
     cluster_of_five.restart_all()
 
 
-def slow_job(cluster, pieces=PIECES):
+def start_slow_job(cluster, pieces=PIECES):
     """Start a slow job, and return its id and the lines of its input."""
     lines = [uuid.uuid4().hex for _ in range(pieces)]
     return cluster.stored("\n".join(lines).encode(), "some.txt", job="dwell"), lines
 
 
-def ends_right(cluster, job_id, lines):
+def assert_correct_result(cluster, job_id, lines):
     """Assert that the job's result counts each of its lines once."""
     assert json.loads(cluster.result(job_id))["words"] == dict.fromkeys(lines, 1)
 
 
-def each(cluster, kind, harmful):
+def damage_each(cluster, kind, harmful):
     """Damage the znodes one after the other, and assert that every worker stays healthy meanwhile."""
     for path in harmful:
-        with harmed(cluster, kind, path):
+        with damaged_znode(cluster, kind, path):
             time.sleep(HARMED_S)
             for worker in cluster.workers.all:
                 assert cluster.http.get(f"{worker.url}/healthz", timeout=10).status_code == 200, path
@@ -221,7 +221,7 @@ def everything_works_after_it(cluster):
         page.shows_five_pods_and_a_pair()
     assert [worker.ended() for worker in cluster.workers.all] == [None] * 5
     assert [worker.pid for worker in cluster.workers.all] == pids
-    ends_right(cluster, *slow_job(cluster, 1))
+    assert_correct_result(cluster, *start_slow_job(cluster, 1))
     cluster.configure(1025)
     cluster.configure(1024)
     value = f"after it, {time.time()}"
@@ -237,7 +237,7 @@ def everything_works_after_it(cluster):
     ]
 
 
-def of_all(cluster):
+def shared_znodes(cluster):
     """Return the znodes that all jobs share. Roots come last, because they contain the others."""
     plain, master = cluster.plain()[0], cluster.who("master")
     with visit(cluster.hosts) as client:
@@ -260,7 +260,7 @@ def of_all(cluster):
     ]
 
 
-def of_the_ended(cluster, job_id):
+def ended_job_znodes(cluster, job_id):
     """Return the znode of an ended job, and the znodes that list all ended jobs."""
     with visit(cluster.hosts) as client:
         pages = client.get_children(paths.HISTORY)
@@ -268,7 +268,7 @@ def of_the_ended(cluster, job_id):
     return [paths.ended(job_id), *listed, paths.HISTORY, paths.ENDED]
 
 
-def of_a_job(job_id):
+def running_job_znodes(job_id):
     """Return the znodes of a running job, including those of finished, running and pending tasks."""
     return [
         paths.backup_ack(job_id),
@@ -284,33 +284,34 @@ def of_a_job(job_id):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_cluster_survives_damage_to_every_znode_while_jobs_run(slow, kind):
+def test_cluster_survives_damage_to_every_znode_while_jobs_run(slow_job_cluster, kind):
     """A job whose own znodes are deleted may fail with a reason or be aborted. All other jobs succeed."""
     repairable = kind in ("written over", "unreadable")
-    with everything_works_after_it(slow):
-        ended, _ = slow_job(slow, 1)
-        slow.ended(ended)
-        victim, other = slow_job(slow), slow_job(slow)
-        slow.until(victim[0], lambda job: job["tasks_done"] > 0)
-        with slow.holding(slow.workers.all):  # a job that ends meanwhile is lost with these lists
-            each(slow, kind, of_the_ended(slow, ended))
-        each(slow, kind, of_a_job(victim[0]))
-        each(slow, kind, of_all(slow))
-        ends_right(slow, *other)
+    with everything_works_after_it(slow_job_cluster):
+        ended, _ = start_slow_job(slow_job_cluster, 1)
+        slow_job_cluster.ended(ended)
+        victim, other = start_slow_job(slow_job_cluster), start_slow_job(slow_job_cluster)
+        slow_job_cluster.until(victim[0], lambda job: job["tasks_done"] > 0)
+        # A job that ends meanwhile is lost with these lists.
+        with slow_job_cluster.holding(slow_job_cluster.workers.all):
+            damage_each(slow_job_cluster, kind, ended_job_znodes(slow_job_cluster, ended))
+        damage_each(slow_job_cluster, kind, running_job_znodes(victim[0]))
+        damage_each(slow_job_cluster, kind, shared_znodes(slow_job_cluster))
+        assert_correct_result(slow_job_cluster, *other)
         # The next master aborts a job that has neither an ACK nor an outcome.
-        last = slow.until(victim[0], lambda job: job["state"] in ("done", "failed", "aborted"))
+        last = slow_job_cluster.until(victim[0], lambda job: job["state"] in ("done", "failed", "aborted"))
         if last["state"] == "done" or repairable:
-            ends_right(slow, *victim)
+            assert_correct_result(slow_job_cluster, *victim)
         assert last["state"] != "failed" or last["error"]
 
-        doomed = slow_job(slow)
-        slow.until(doomed[0], lambda job: job["tasks_done"] > 0)
-        each(slow, kind, [paths.job(doomed[0]), paths.JOBS])
+        doomed = start_slow_job(slow_job_cluster)
+        slow_job_cluster.until(doomed[0], lambda job: job["tasks_done"] > 0)
+        damage_each(slow_job_cluster, kind, [paths.job(doomed[0]), paths.JOBS])
         if repairable:
-            ends_right(slow, *doomed)
+            assert_correct_result(slow_job_cluster, *doomed)
 
 
-def is_opened(pipe):
+def has_reader(pipe):
     """Return whether a process has the named pipe open for reading, or is waiting to open it.
 
     A reader blocks in ``open`` until there is a writer.
@@ -322,14 +323,14 @@ def is_opened(pipe):
     return True
 
 
-def test_a_forged_offer_reads_no_file_and_allocates_nothing(slow):
+def test_a_forged_offer_reads_no_file_and_allocates_nothing(slow_job_cluster):
     """An offer on the board is untrusted input, so a worker opens only the job's own files."""
-    pipe = slow.workers.shared_dir / "uploads" / "another"
+    pipe = slow_job_cluster.workers.shared_dir / "uploads" / "another"
     os.mkfifo(pipe)
-    with everything_works_after_it(slow):
-        victim, other = slow_job(slow), slow_job(slow)
-        slow.until(victim[0], lambda job: job["tasks_done"] > 0)
-        with visit(slow.hosts) as client:
+    with everything_works_after_it(slow_job_cluster):
+        victim, other = start_slow_job(slow_job_cluster), start_slow_job(slow_job_cluster)
+        slow_job_cluster.until(victim[0], lambda job: job["tasks_done"] > 0)
+        with visit(slow_job_cluster.hosts) as client:
             path = paths.board(victim[0])
             offer, others = json.loads(client.get(path)[0]), "\n".join(other[1]).encode()
             for forged in (
@@ -346,12 +347,12 @@ def test_a_forged_offer_reads_no_file_and_allocates_nothing(slow):
             client.create(junk, json.dumps({**offer, "left": [10**12]}).encode())
 
         def is_over_and_read_nothing(job):
-            assert not is_opened(pipe), "a worker reads what somebody has put on the board"
+            assert not has_reader(pipe), "a worker reads what somebody has put on the board"
             return job["state"] in ("done", "failed")
 
-        slow.until(victim[0], is_over_and_read_nothing)
-        ends_right(slow, *other)
-        ends_right(slow, *victim)
-        with visit(slow.hosts) as client:
+        slow_job_cluster.until(victim[0], is_over_and_read_nothing)
+        assert_correct_result(slow_job_cluster, *other)
+        assert_correct_result(slow_job_cluster, *victim)
+        with visit(slow_job_cluster.hosts) as client:
             client.delete(junk)
     pipe.unlink(missing_ok=True)

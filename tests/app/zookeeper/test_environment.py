@@ -14,8 +14,8 @@ from app.zookeeper import client as zk
 from app.zookeeper.environment import Environment, current_environment, set_environment
 
 
-class Recorded(Environment):
-    """Surroundings that record each call and connect to nothing."""
+class RecordingEnvironment(Environment):
+    """An environment that records each call and connects to nothing."""
 
     def __init__(self):
         self.asked = []
@@ -36,7 +36,7 @@ class Recorded(Environment):
 
 
 def test_replaced_surroundings_receive_all_outside_calls():
-    before, here = current_environment(), Recorded()
+    before, here = current_environment(), RecordingEnvironment()
     set_environment(here)
     try:
         FaultInjector("worker-1", "zk:1")

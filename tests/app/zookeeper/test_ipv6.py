@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.servers("real"), pytest.mark.slow]
 
 
 @pytest.fixture
-def six(disposable_ensemble):
+def ipv6_hosts(disposable_ensemble):
     """Yield a hosts string that reaches each server through a proxy port on ``::1``."""
     if not socket.has_dualstack_ipv6():
         pytest.skip("this machine has no IPv6")
@@ -34,22 +34,22 @@ def six(disposable_ensemble):
         yield ",".join(f"[::1]:{route.port}" for route in routes)
 
 
-def test_a_tour_runs_over_ipv6(six):
+def test_a_tour_runs_over_ipv6(ipv6_hosts):
     options = ("--protocol", "full", "--participants", "local")
-    process = python("demo_easy_eventual.py", *options, env={**os.environ, "ZK_HOSTS": six})
+    process = python("demo_easy_eventual.py", *options, env={**os.environ, "ZK_HOSTS": ipv6_hosts})
 
     assert process.returncode == 0, process.stderr
     assert process.stdout.splitlines()[-1].startswith("VERDICT held: ")
 
 
-def test_workers_listen_on_the_bind_address_or_on_both_families(six, tmp_path):
+def test_workers_listen_on_the_bind_address_or_on_both_families(ipv6_hosts, tmp_path):
     alone, everywhere = free_ports(2)
     own = {alone: {"BIND": "::1"}, everywhere: {"POD_IP": "::1"}}  # their URLs come from these
     with ExitStack() as stack:
         for port, settings in own.items():
             name = f"six-{port}"
             environment = {
-                **os.environ, **settings, "ZK_HOSTS": six, "POD_NAME": name, "PORT": str(port),
+                **os.environ, **settings, "ZK_HOSTS": ipv6_hosts, "POD_NAME": name, "PORT": str(port),
                 "MIN_NODES": "2", "SHARED_DIR": str(tmp_path / "shared"), "BACKUP_DIR": str(tmp_path / name),
             }  # fmt: skip
             worker = subprocess.Popen([sys.executable, "-m", "app"], cwd=ROOT, env=environment)

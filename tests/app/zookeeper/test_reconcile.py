@@ -65,7 +65,7 @@ def test_root_of_a_finished_run_is_not_recreated(place, client):
     assert not zk.wait(client.exists_async("/gone"), zk.Deadline(20))
 
 
-class _Nowhere(Disk):
+class _UnavailablePayloadDisk(Disk):
     """A disk for which the data behind every payload is unavailable."""
 
     def save(self, job_id, payload):
@@ -78,7 +78,7 @@ def test_unavailable_payload_does_not_keep_a_backup_from_being_ready(place, tmp_
     first = place.started(Member(place.client(), "a", Disk(tmp_path / "a")))
     eventually(lambda: first.primary)
     zk.wait(place.client().create_async(paths.job("forged"), b"a manifest"), zk.Deadline(20))
-    second = place.started(Member(own, "b", _Nowhere(tmp_path / "b")))
+    second = place.started(Member(own, "b", _UnavailablePayloadDisk(tmp_path / "b")))
 
     eventually(lambda: second.backup)
     zk.wait(place.client().create_async(paths.job("another"), b"a manifest"), zk.Deadline(20))

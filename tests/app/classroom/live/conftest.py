@@ -5,10 +5,10 @@ from contextlib import suppress
 import httpx
 import pytest
 
-from tests.app.web.page.conftest import entrance, tab, tab_of
+from tests.app.web.page.conftest import forwarder_url, tab, tab_of
 from tests.app.worker.conftest import cluster, ensemble, five_workers
 
-__all__ = ["cluster", "ensemble", "entrance", "tab", "tab_of"]
+__all__ = ["cluster", "ensemble", "forwarder_url", "tab", "tab_of"]
 
 PAGE = "0123abcd"
 

@@ -20,16 +20,16 @@ FOLDER = "/user/jane/proxy/8080"
 
 
 @pytest.fixture(params=["strips the folder", "leaves it"])
-def passer(request, entrance):
+def proxy_url(request, forwarder_url):
     """The address of a proxy that forwards requests below ``FOLDER`` and answers all others with 404."""
 
-    class Passer(BaseHTTPRequestHandler):
+    class ProxyHandler(BaseHTTPRequestHandler):
         def pass_on(self):
             if not f"{self.path}/".startswith(f"{FOLDER}/"):
                 self.send_error(404)
                 return
             path = self.path.removeprefix(FOLDER) or "/" if "strips" in request.param else self.path
-            server = http.client.HTTPConnection(urlsplit(entrance).netloc, timeout=PATIENCE_S)
+            server = http.client.HTTPConnection(urlsplit(forwarder_url).netloc, timeout=PATIENCE_S)
             body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             with suppress(OSError):  # the browser or the worker has disconnected
                 server.request(self.command, path, body or None, dict(self.headers))
@@ -48,7 +48,7 @@ def passer(request, entrance):
         def log_message(self, *said):
             pass
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Passer) as server:
+    with ThreadingHTTPServer(("127.0.0.1", 0), ProxyHandler) as server:
         server.block_on_close = False  # a page's stream ends with its next event
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
@@ -58,12 +58,12 @@ def passer(request, entrance):
         thread.join()
 
 
-def test_all_links_and_requests_stay_below_the_proxy_prefix(cluster, tab_of, passer):
+def test_all_links_and_requests_stay_below_the_proxy_prefix(cluster, tab_of, proxy_url):
     del cluster
-    tab = tab_of(passer)
+    tab = tab_of(proxy_url)
     tab.press("#lesson-open")
     tab.says("#lesson-title", "1 of 9")
-    tab.choose(photo(4, 50), name := f"{urlsplit(passer).port}.tif")
+    tab.choose(photo(4, 50), name := f"{urlsplit(proxy_url).port}.tif")
     tab.press("#upload button")  # the page also publishes a chunk_size that suits the picture
     tab.says("#job-name", name)
     tab.page.wait_for_selector("#pictures figure:nth-of-type(2)")
@@ -73,7 +73,7 @@ def test_all_links_and_requests_stay_below_the_proxy_prefix(cluster, tab_of, pas
 
     links = tab.page.eval_on_selector_all("a[href]", "all => all.map((one) => one.href)")
     assert len(links) >= 7
-    requested = tab.requests[tab.requests.index(f"{passer.rstrip('/')}/") :]
+    requested = tab.requests[tab.requests.index(f"{proxy_url.rstrip('/')}/") :]
     assert {urlsplit(url).path.startswith(f"{FOLDER}/") for url in [*links, *requested]} == {True}
     for link in links:
         assert tab.page.request.get(link).status in (200, 410), link  # 410: damaged by an earlier test

@@ -21,7 +21,7 @@ NO_RESPONSE = (OSError, asyncio.IncompleteReadError)  # a timeout is an OSError,
 
 
 @pytest.fixture
-def for_the_class(cluster):
+def shared_url(cluster):
     """The shared address of ``make lab OPTIONS=--share``, where a visitor can watch and vote."""
     forwarder = Forwarder(0)
     leads = MasterWatcher(cluster.hosts, lambda pod: forwarder.point_to(cluster.workers.port_of(pod)))
@@ -43,7 +43,7 @@ async def request(url, line):
         yield int((await reader.readexactly(len("HTTP/1.1 200")))[-3:]), reader
 
 
-async def phone(url, number, ballot):
+async def vote_until_counted(url, number, ballot):
     """Vote within ten seconds, and retry until the vote is counted."""
     await asyncio.sleep(random.Random(number).uniform(0, 10))
     vote = urlencode({"ballot": ballot, "voter": f"{number:016x}", "answer": number % 4})
@@ -56,7 +56,7 @@ async def phone(url, number, ballot):
         await asyncio.sleep(0.5)
 
 
-async def listens(url):
+async def follow_ballot_stream(url):
     """Follow the ballot's event stream until cancelled, and reconnect when it ends or is refused."""
     while True:
         with suppress(*NO_RESPONSE):
@@ -67,15 +67,15 @@ async def listens(url):
 
 
 @pytest.mark.slow
-def test_300_votes_are_counted_once_despite_a_master_crash_under_load(tab, cluster, for_the_class):
+def test_300_votes_are_counted_once_despite_a_master_crash_under_load(tab, cluster, shared_url):
     runs(tab)
     tab.page.select_option("#load", "4")
     ballot = "0.1"
 
     async def the_class():
-        streams = [asyncio.create_task(listens(for_the_class)) for _ in range(PHONES)]
+        streams = [asyncio.create_task(follow_ballot_stream(shared_url)) for _ in range(PHONES)]
         crash = asyncio.get_running_loop().call_later(5, cluster.kill, cluster.who("master"))
-        await asyncio.gather(*(phone(for_the_class, number, ballot) for number in range(PHONES)))
+        await asyncio.gather(*(vote_until_counted(shared_url, number, ballot) for number in range(PHONES)))
         crash.cancel()
         for stream in streams:
             stream.cancel()

@@ -19,7 +19,7 @@ TOLERANCE_NS = 1_000
 RUNS = [(7, 12), *(pytest.param(seed, 40, marks=pytest.mark.slow) for seed in (1, 2))]
 
 
-class Truth:
+class ActualStates:
     """The states that the servers and the copies had, by name and time."""
 
     def __init__(self, log):
@@ -56,12 +56,12 @@ def replica_content(znode):
 @pytest.mark.parametrize(("seed", "operations"), RUNS)
 def test_each_step_shows_what_the_servers_hold_for_each_quorum_replica(seed, operations):
     trace, log = recorded("quorum", seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for act, at_ns, lanes in steps_shown(trace):
         key = next(event["key"] for event in act.events if event["kind"] == "invoke").partition("/")[2]
         for number in range(1, 6):
             state = lanes[f"replica {number}"]
-            true_states = truth.around(f"/objects/{key}/replica_{number}", at_ns)
+            true_states = actual.around(f"/objects/{key}/replica_{number}", at_ns)
             assert (state["value"], state.get("detail")) in map(replica_content, true_states), (
                 act.title,
                 at_ns,
@@ -77,14 +77,14 @@ def settings(lines):
 @pytest.mark.parametrize(("seed", "operations"), RUNS)
 def test_each_step_shows_what_each_copy_of_the_configuration_holds(seed, operations):
     trace, log = recorded("eventual", seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for act, at_ns, lanes in steps_shown(trace):
         for name in (f"replica-{number}" for number in range(1, 6)):
             if lanes[name]["value"] != "no copy":  # the log does not know about crashes
-                assert settings(lanes[name]["value"]) in truth.around(name, at_ns), (act.title, name, at_ns)
+                assert settings(lanes[name]["value"]) in actual.around(name, at_ns), (act.title, name, at_ns)
                 checked += 1
         versions = [
-            znode and f"version {znode[1]}" for znode in truth.around("/config/mapreduce_params", at_ns)
+            znode and f"version {znode[1]}" for znode in actual.around("/config/mapreduce_params", at_ns)
         ]
         assert lanes["ZooKeeper"].get("detail") in versions
     assert checked > 500
@@ -94,10 +94,10 @@ def test_each_step_shows_what_each_copy_of_the_configuration_holds(seed, operati
 @pytest.mark.parametrize(("seed", "operations"), RUNS)
 def test_each_step_shows_the_epoch_that_the_servers_hold(seed, operations):
     trace, log = recorded("primary-backup", seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for _, at_ns, lanes in steps_shown(trace):
         if lanes.get("epoch", {}).get("detail"):
-            epochs = [json.loads(znode[0]) for znode in truth.around("/epoch", at_ns) if znode and znode[0]]
+            epochs = [json.loads(znode[0]) for znode in actual.around("/epoch", at_ns) if znode and znode[0]]
             primary = next(name for name, state in lanes.items() if state.get("value") == "primary")
             assert (lanes["epoch"]["value"], primary) in [
                 (f"epoch {e['number']}", e["primary"]) for e in epochs
@@ -127,13 +127,13 @@ def causal_steps(trace):
 @pytest.mark.parametrize(("view", "seed", "operations"), CAUSAL_RUNS)
 def test_each_step_shows_what_each_causal_replica_has_applied_and_holds_back(view, seed, operations):
     trace, log = recorded(view, seed, operations)
-    truth, checked, holding = Truth(log), 0, 0
+    actual, checked, holding = ActualStates(log), 0, 0
     for store, at_ns, lanes in causal_steps(trace):
         for name in ("replica 1", "replica 2", "replica 3"):
             state = lanes[name]
             values = dict(line.split("=") for line in state["value"].splitlines() if line != "empty")
             held_back = [text.removeprefix("holds back ") for text, _ in state.get("replies", [])[1:]]
-            true_states = [one or [[0, 0, 0], {}, []] for one in truth.around(f"{store} {name}", at_ns)]
+            true_states = [one or [[0, 0, 0], {}, []] for one in actual.around(f"{store} {name}", at_ns)]
             if state.get("fault") != "crashed":  # the log does not know about crashes
                 assert [numbers(state["detail"]), values, held_back] in true_states, (store, name, at_ns)
                 checked, holding = checked + 1, holding + bool(held_back)
@@ -144,13 +144,13 @@ def test_each_step_shows_what_each_causal_replica_has_applied_and_holds_back(vie
 @pytest.mark.parametrize(("view", "seed", "operations"), CAUSAL_RUNS[:1])
 def test_each_step_shows_the_vectors_that_a_causal_client_has(view, seed, operations):
     trace, log = recorded(view, seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for _, at_ns, lanes in causal_steps(trace):
         for name, state in lanes.items():
             # The card of a client that has not begun yet may belong to an object that does not exist yet.
             for label, vector in re.findall(r"\n(reads|writes): (\(.*\))", state.get("value", "")):
                 true_vectors = [
-                    one[label == "writes"] for one in truth.around(f"client {name}", at_ns) if one
+                    one[label == "writes"] for one in actual.around(f"client {name}", at_ns) if one
                 ]
                 assert numbers(vector) in true_vectors or not state.get("detail"), (name, at_ns)
                 checked += 1
@@ -167,14 +167,14 @@ DISK_RUNS = [
 @pytest.mark.parametrize(("view", "seed", "operations"), DISK_RUNS)
 def test_no_step_shows_more_on_a_disk_than_the_disk_holds(view, seed, operations):
     trace, log = recorded(view, seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for _, at_ns, lanes in steps_shown(trace):
         for name, state in lanes.items():
             if name.endswith(" disk") and state["value"] != "empty":
                 count = int(state["detail"].split()[0])
                 assert any(
                     len(files) >= count and state["value"] in map(shown, files.values())
-                    for files in filter(None, truth.around(name, at_ns))
+                    for files in filter(None, actual.around(name, at_ns))
                 ), (name, at_ns, state)
                 checked += 1
     assert checked > 20
@@ -183,7 +183,7 @@ def test_no_step_shows_more_on_a_disk_than_the_disk_holds(view, seed, operations
 @pytest.mark.parametrize(("view", "seed", "operations"), DISK_RUNS)
 def test_each_sentence_that_counts_disks_gives_the_true_number(view, seed, operations):
     trace, log = recorded(view, seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for scene in tell_scenes(trace):
         disks = [lane for lane in scene.board.lanes if lane.kind == "disk"]
         servers = {lane.name: lane for lane in scene.board.lanes}
@@ -196,7 +196,7 @@ def test_each_sentence_that_counts_disks_gives_the_true_number(view, seed, opera
                 continue
             least = most = 0
             for disk in disks:
-                states = [files or {} for files in truth.around(disk.name, step.at_ns)]
+                states = [files or {} for files in actual.around(disk.name, step.at_ns)]
                 holds = [found[1] in map(shown, files.values()) for files in states]
                 # The simulation replaces a lost disk only when its server restarts.
                 is_up = not fault_at(servers[disk.name.removesuffix(" disk")], position)
@@ -220,13 +220,13 @@ def summaries(trace):
 @pytest.mark.parametrize(("seed", "operations"), RUNS)
 def test_each_summary_of_a_quorum_act_says_what_the_servers_hold(seed, operations):
     trace, log = recorded("quorum", seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for scene, at_ns, text in summaries(trace):
         key = next(event["key"] for event in scene.act.events if event["kind"] == "invoke").partition("/")[2]
         groups = re.findall(r"[:;] (\S+) on replicas? ([\d, and]+)", text)
         said = {number: value for value, numbers in groups for number in re.findall(r"\d", numbers)}
         for number in "12345":
-            true_states = truth.around(f"/objects/{key}/replica_{number}", at_ns)
+            true_states = actual.around(f"/objects/{key}/replica_{number}", at_ns)
             assert said[number] in [replica_content(znode)[0] for znode in true_states], text
         checked += 1
     assert checked
@@ -235,9 +235,9 @@ def test_each_summary_of_a_quorum_act_says_what_the_servers_hold(seed, operation
 @pytest.mark.parametrize(("seed", "operations"), RUNS)
 def test_copies_are_said_to_agree_only_if_they_do(seed, operations):
     trace, log = recorded("eventual", seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for _, at_ns, text in summaries(trace):
-        first, *others = (truth.around(f"replica-{number}", at_ns)[-1] for number in range(1, 6))
+        first, *others = (actual.around(f"replica-{number}", at_ns)[-1] for number in range(1, 6))
         assert others == [first] * 4, text
         assert settings(text).items() <= first.items(), text
         checked += 1
@@ -247,11 +247,11 @@ def test_copies_are_said_to_agree_only_if_they_do(seed, operations):
 @pytest.mark.parametrize(("view", "seed", "operations"), DISK_RUNS[:1])
 def test_each_summary_of_a_request_gives_the_decision_that_the_servers_hold(view, seed, operations):
     trace, log = recorded(view, seed, operations)
-    truth, checked = Truth(log), 0
+    actual, checked = ActualStates(log), 0
     for scene, at_ns, text in summaries(trace):
         if found := re.match(r"In the end, (.+?) is (committed|aborted)", text):
             write = next(event for event in scene.act.events if event.get("value") == found[1])
-            outcome, _ = truth.around(f"/jobs/{write['key'].rpartition('/')[2]}/outcome", at_ns)[-1]
+            outcome, _ = actual.around(f"/jobs/{write['key'].rpartition('/')[2]}/outcome", at_ns)[-1]
             assert json.loads(outcome)["decision"] == found[2]
             checked += 1
     assert checked

@@ -29,7 +29,7 @@ CONTEXT = {"viewport": {"width": 1280, "height": 900}, "reduced_motion": "reduce
 
 
 @pytest.fixture(scope="package")
-def entrance(cluster_of_five):
+def forwarder_url(cluster_of_five):
     """The address that is always forwarded to the master, as in ``make lab``."""
     workers = cluster_of_five.workers
     with Forwarder(0) as forwarder:
@@ -135,14 +135,14 @@ _numbers = itertools.count()
 
 
 @pytest.fixture
-def tab_of(browser, entrance):
+def tab_of(browser, forwarder_url):
     """A function that opens a page in a new browser context and waits for the pods.
 
     With ``blank=True`` it loads nothing. Other keyword arguments are options of the context.
     """
     contexts = []
 
-    def opened(url=entrance, *, blank=False, **options):
+    def opened(url=forwarder_url, *, blank=False, **options):
         context = browser.new_context(**CONTEXT | options)
         contexts.append(context)
         tab = Tab(context.new_page(), url)

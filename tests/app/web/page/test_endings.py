@@ -42,7 +42,7 @@ def test_an_upload_is_in_doubt_when_a_proxy_has_lost_the_master(tab, status):
 
 
 @pytest.fixture
-def chosen(tab, tmp_path):
+def chosen_file(tab, tmp_path):
     """Return a text file on the disk that the user has chosen in the upload form."""
     file = tmp_path / "notes.txt"
     file.write_text("the first version")
@@ -51,7 +51,7 @@ def chosen(tab, tmp_path):
     return file
 
 
-def test_an_upload_whose_response_was_lost_is_sent_again_under_its_key(tab, chosen):
+def test_an_upload_whose_response_was_lost_is_sent_again_under_its_key(tab, chosen_file):
     lose_the_first_response = """() => {
         const send = fetch;
         window.jobIds = [];
@@ -66,41 +66,41 @@ def test_an_upload_whose_response_was_lost_is_sent_again_under_its_key(tab, chos
     tab.page.evaluate(lose_the_first_response)
     tab.press("#upload button")
 
-    tab.says("#said", f"{chosen.name} was stored on two disks")
+    tab.says("#said", f"{chosen_file.name} was stored on two disks")
     first, second = tab.page.evaluate("jobIds")
     assert first == second
 
 
-def test_an_edited_file_is_uploaded_after_it_was_chosen_again(tab, chosen):
+def test_an_edited_file_is_uploaded_after_it_was_chosen_again(tab, chosen_file):
     tab.press("#upload button")
     tab.says("#said", "stored on two disks")
-    chosen.write_text("edited")
+    chosen_file.write_text("edited")
 
     tab.press("#upload button")
 
     tab.says("#said", "cannot read notes.txt", "Choose the file again")
     assert tab.page.input_value("#drop input") == ""
-    tab.page.set_input_files("#drop input", chosen)
+    tab.page.set_input_files("#drop input", chosen_file)
     tab.press("#upload button")
     tab.says("#pictures", "edited")
 
 
-def test_a_file_that_was_moved_is_reported_as_unreadable(tab, chosen):
-    chosen.rename(chosen.with_name("moved.txt"))
+def test_a_file_that_was_moved_is_reported_as_unreadable(tab, chosen_file):
+    chosen_file.rename(chosen_file.with_name("moved.txt"))
     tab.press("#upload button")
     assert "doubt" not in tab.says("#said", "cannot read notes.txt")
 
 
-def test_a_file_that_was_edited_before_the_first_attempt_is_refused(tab, chosen):
+def test_a_file_that_was_edited_before_the_first_attempt_is_refused(tab, chosen_file):
     tab.page.locator("#drop input").evaluate("input => input.files[0].size")  # the browser notes its time now
-    chosen.write_text("edited")
+    chosen_file.write_text("edited")
     tab.press("#upload button")
     assert "doubt" not in tab.says("#said.refused", "cannot read notes.txt")
 
 
-def test_an_upload_is_in_doubt_when_its_file_is_edited_during_the_first_attempt(tab, chosen):
+def test_an_upload_is_in_doubt_when_its_file_is_edited_during_the_first_attempt(tab, chosen_file):
     def edit_and_lose_the_response(route):
-        chosen.write_text("edited")
+        chosen_file.write_text("edited")
         route.abort()
 
     tab.page.route("**/upload", edit_and_lose_the_response)
@@ -109,12 +109,12 @@ def test_an_upload_is_in_doubt_when_its_file_is_edited_during_the_first_attempt(
     assert "In doubt" in tab.says("#said", "cannot read notes.txt")
 
 
-def test_an_unanswered_upload_stays_in_doubt_when_its_file_becomes_unreadable(tab, chosen):
+def test_an_unanswered_upload_stays_in_doubt_when_its_file_becomes_unreadable(tab, chosen_file):
     tab.page.route("**/upload", lambda route: route.abort())
     tab.press("#upload button")
     tab.says("#said", "trying again")
 
-    chosen.write_text("edited")
+    chosen_file.write_text("edited")
 
     assert "In doubt" in tab.says("#said", "cannot read notes.txt")
 

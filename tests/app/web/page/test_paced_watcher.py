@@ -33,7 +33,7 @@ class _Client:
     def remove_listener(self, listener): ...
 
 
-class Looking(PacedWatcher):
+class RecordingWatcher(PacedWatcher):
     """A watcher that records the paths of each read.
 
     ``trouble`` maps the number of a read, counted from 1, to the exception that the read raises.
@@ -59,12 +59,12 @@ class Looking(PacedWatcher):
 
 
 @pytest.fixture
-def looking():
-    """A function that starts a ``Looking`` watcher and waits for its first read."""
+def start_watcher():
+    """A function that starts a ``RecordingWatcher`` and waits for its first read."""
     with ExitStack() as closing:
 
         def started(trouble=None):
-            watcher = Looking(trouble or {})
+            watcher = RecordingWatcher(trouble or {})
             watcher.start()
             closing.callback(watcher.stop)
             eventually(lambda: watcher.looks)
@@ -73,16 +73,16 @@ def looking():
         yield started
 
 
-def test_watcher_reads_everything_first_and_then_only_changed_paths(looking):
-    assert looking().after("/a", "/b") == [set(), {"/a", "/b"}]
+def test_watcher_reads_everything_first_and_then_only_changed_paths(start_watcher):
+    assert start_watcher().after("/a", "/b") == [set(), {"/a", "/b"}]
 
 
-def test_watcher_reads_everything_after_a_lost_connection(looking):
-    assert looking().after("/a", None) == [set(), set()]
+def test_watcher_reads_everything_after_a_lost_connection(start_watcher):
+    assert start_watcher().after("/a", None) == [set(), set()]
 
 
-def test_watcher_reads_everything_after_an_unanswered_read(looking):
-    watcher = looking({2: zk.NO_REPLY[0]()})
+def test_watcher_reads_everything_after_an_unanswered_read(start_watcher):
+    watcher = start_watcher({2: zk.NO_REPLY[0]()})
 
     watcher.after("/a")
 

@@ -18,7 +18,7 @@ ALL = (1, 2, 3, 4, 5)
 OBJECT = "array"
 
 
-class Asking(random.Random):
+class FixedOrderRandom(random.Random):
     """A fake random source that makes a register ask the given replicas first."""
 
     def __init__(self, *first):
@@ -29,7 +29,7 @@ class Asking(random.Random):
         x.sort(key=lambda index: (index not in self._first, index))
 
 
-class Staged(Replicas):
+class HookedReplicas(Replicas):
     """Real replica access, with a hook before each store and a list of the stores that have returned."""
 
     def __init__(self, clients):
@@ -44,7 +44,7 @@ class Staged(Replicas):
         return result
 
 
-class Cast:
+class QuorumParticipants:
     """Five links. Link i carries one session that hosts replica i and one session that accesses it."""
 
     def __init__(self, place):
@@ -55,7 +55,7 @@ class Cast:
         self.hosts = {
             index: place.started(ReplicaHost(self.sessions[index], index, f"host-{index}")) for index in ALL
         }
-        self.director = place.client()  # inspects and changes znodes, bypassing all links
+        self.observer = place.client()  # inspects and changes znodes, bypassing all links
         self.until_online(*ALL)
 
     def client_of(self, servers):
@@ -63,7 +63,7 @@ class Cast:
         return self.place.client(self.place.link(servers), STEADY_SESSION_S)
 
     def replicas(self):
-        return Staged(self.askers.values())
+        return HookedReplicas(self.askers.values())
 
     def register(self, replicas=None, **options):
         """Return a register that uses the correct quorum protocol."""
@@ -78,8 +78,8 @@ class Cast:
 
     def znodes(self):
         """Return each replica's data and mzxid by index, or None where the znode is missing."""
-        director = synced(self.director)
-        found = {index: zk.get(director, paths.replica(OBJECT, index), zk.Deadline(20)) for index in ALL}
+        observer = synced(self.observer)
+        found = {index: zk.get(observer, paths.replica(OBJECT, index), zk.Deadline(20)) for index in ALL}
         return {index: (node[0], node[1].mzxid) if node else None for index, node in found.items()}
 
     def held(self):
@@ -92,7 +92,7 @@ class Cast:
 
     def owner(self, index):
         """Return the id of the session that hosts the replica, or None."""
-        found = zk.get(synced(self.director), paths.host(index), zk.Deadline(20))
+        found = zk.get(synced(self.observer), paths.host(index), zk.Deadline(20))
         return found[1].ephemeralOwner if found else None
 
     def until_online(self, *indices):
@@ -141,7 +141,7 @@ class Cast:
 # --- a recorded load ------------------------------------------------------------------------------------
 
 
-def recorded(recorder, name, register):
+def recording_write_and_read(recorder, name, register):
     """Return two functions that record their operation: one writes a new value, the other reads."""
     numbers = count(1)
 
@@ -150,12 +150,12 @@ def recorded(recorder, name, register):
         recorded_write(recorder, name, OBJECT, value, lambda: register.write(value.encode()))
 
     def read():
-        recorded_read(recorder, name, OBJECT, lambda: (shown(register.read()), None))
+        recorded_read(recorder, name, OBJECT, lambda: (as_history_value(register.read()), None))
 
     return write, read
 
 
-def shown(held):
+def as_history_value(held):
     """Return a value as a history records it, with None for "never written"."""
     return None if held == UNWRITTEN else held.value.decode()
 
@@ -167,7 +167,7 @@ class Load:
         self._recorder = recorder
         self._going_on = True
         self._threads = [
-            eventlet.spawn(self._client, *recorded(recorder, f"client-{number}", register))
+            eventlet.spawn(self._client, *recording_write_and_read(recorder, f"client-{number}", register))
             for number, register in enumerate(registers, 1)
         ]
 

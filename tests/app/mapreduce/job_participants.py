@@ -29,7 +29,7 @@ from app.mapreduce.task_worker import TaskWorker, TaskWorkers
 from app.mapreduce.uploads import UploadDisk
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
-from tests.app.consistency.pair_cast import Side
+from tests.app.consistency.pair_participants import Participant
 from tests.conftest import eventually, synced
 
 JOB_ID = "00000000-0000-4000-8000-000000000001"
@@ -87,7 +87,7 @@ class Letters(Job):
         out.write_bytes(bytes(given) + b"".join(results))
 
 
-class JobCast:
+class JobParticipants:
     """The participants of one job.
 
     Attributes:
@@ -99,9 +99,9 @@ class JobCast:
         backup: The backup of the current master.
     """
 
-    def __init__(self, cast, folder, monkeypatch):
-        self._cast = cast
-        self.client = cast.eyes
+    def __init__(self, participants, folder, monkeypatch):
+        self._participants = participants
+        self.client = participants.observer
         self.code = Letters()
         self._source = folder / "code" / "letters.py"
         self._source.parent.mkdir()
@@ -124,10 +124,10 @@ class JobCast:
         if self.backup is not None:
             self.backup.stop()
         self.disks.reverse()
-        first, second = (Side(disk.folder.parent.name, None, self.client, disk) for disk in self.disks)
-        epoch = self._cast.record(first, second)
+        first, second = (Participant(disk.folder.parent.name, None, self.client, disk) for disk in self.disks)
+        epoch = self._participants.record(first, second)
         primary = Primary(self.client, first.disk, epoch, expire_records=False)
-        self.backup = self._cast.backup(second, epoch)
+        self.backup = self._participants.backup(second, epoch)
         history = JobHistory(self.client, primary, DAY_S)
         self.resources = MasterResources(
             self.client, primary, first.disk, self.shared, InProcess(), history, lambda: self.chunk_size
@@ -139,7 +139,7 @@ class JobCast:
 
     def start_master(self):
         """Start the current master, and wait until it has resumed the stored jobs."""
-        self._cast.place.started(self.master)
+        self._participants.place.started(self.master)
         self.master.wait_for_recovery()
 
     def fail_over(self):
@@ -185,7 +185,7 @@ class JobCast:
         """Start and return a worker that regards every task as its own share."""
         client = client or self.client
         create = partial(TaskWorker, client, "worker", self.shared, InProcess(), lambda: (0, 1))
-        return self._cast.place.started(TaskWorkers(client, create, Mock(), Mock()))
+        return self._participants.place.started(TaskWorkers(client, create, Mock(), Mock()))
 
     def claims(self, name):
         """Return the operations with which a test acts as the worker ``name``."""

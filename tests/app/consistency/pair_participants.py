@@ -1,7 +1,7 @@
 """This module builds the participants of the primary-backup tests, each with a link, a disk and a step log.
 
 Members get their roles from the election. A test that must control every step writes a pair to ``/epoch``
-itself (:meth:`Cast.record`) and creates the Primary and the Backup by hand.
+itself (:meth:`PairParticipants.record`) and creates the Primary and the Backup by hand.
 """
 
 import threading
@@ -31,7 +31,7 @@ PATIENT_S, IMPATIENT_S = 40.0, 0.4
 
 
 @dataclass
-class Side:
+class Participant:
     """One participant of a primary-backup test.
 
     Attributes:
@@ -69,7 +69,7 @@ class Side:
 
 
 @dataclass
-class MemberSide(Side):
+class MemberParticipant(Participant):
     """A participant that takes part in the election."""
 
     member: Any = None
@@ -80,20 +80,20 @@ class MemberSide(Side):
         return self.member.primary
 
 
-class Cast:
+class PairParticipants:
     """Creates the participants of one test, and inspects ZooKeeper through a client of its own."""
 
     def __init__(self, place, folder):
         self.place = place
         self._folder = folder
-        self.eyes = place.client()
+        self.observer = place.client()
 
     # -- by hand --
 
-    def side(self, name):
+    def participant(self, name):
         """Return a new participant that has no role yet."""
         link = self.place.link()
-        return Side(name, link, self.place.client(link, STEADY_SESSION_S), Disk(self._folder / name))
+        return Participant(name, link, self.place.client(link, STEADY_SESSION_S), Disk(self._folder / name))
 
     def record(self, primary, backup):
         """Create election znodes for the pair, write it to ``/epoch``, and return the new epoch."""
@@ -101,37 +101,45 @@ class Cast:
         new = old.led_by(primary.name, self.take_seat(primary))
         if backup is not None:
             new = Epoch(new.number, new.primary, new.primary_seat, backup.name, self.take_seat(backup))
-        stat = zk.wait(self.eyes.set_async(paths.EPOCH, new.to_bytes()), zk.Deadline(20))
+        stat = zk.wait(self.observer.set_async(paths.EPOCH, new.to_bytes()), zk.Deadline(20))
         return Epoch.from_znode(new.to_bytes(), stat.version)
 
     def change_backup(self, epoch, backup):
         """Write the next epoch with another backup or none, as the primary's candidate would."""
         new = epoch.backed_up_by(*(backup.name, self.take_seat(backup)) if backup else (None, None))
-        zk.wait(self.eyes.set_async(paths.EPOCH, new.to_bytes(), epoch.znode_version), zk.Deadline(20))
+        zk.wait(self.observer.set_async(paths.EPOCH, new.to_bytes(), epoch.znode_version), zk.Deadline(20))
         return new
 
     def free_backup_seat(self, epoch):
         """Delete the backup's election znode, as if its session had expired."""
-        zk.wait(self.eyes.delete_async(f"{paths.ELECTION}/{epoch.backup_seat}"), zk.Deadline(20))
+        zk.wait(self.observer.delete_async(f"{paths.ELECTION}/{epoch.backup_seat}"), zk.Deadline(20))
 
-    def take_seat(self, side, *, ready_for=None):
+    def take_seat(self, participant, *, ready_for=None):
         """Create an election znode, optionally marked as ready for an epoch, and return its name."""
-        prefix = f"{paths.ELECTION}/{side.name}~by-hand~"
+        prefix = f"{paths.ELECTION}/{participant.name}~by-hand~"
         ready_epoch = str(ready_for.number).encode() if ready_for is not None else b""
-        request = side.client.create_async(prefix, ready_epoch, ephemeral=True, sequence=True)
+        request = participant.client.create_async(prefix, ready_epoch, ephemeral=True, sequence=True)
         return str(zk.wait(request, zk.Deadline(20)).rsplit("/", 1)[1])
 
-    def primary(self, side, epoch, ack_timeout_s=PATIENT_S):
+    def primary(self, participant, epoch, ack_timeout_s=PATIENT_S):
         """Return a Primary on this participant."""
-        return Primary(side.client, side.disk, epoch, ack_timeout_s=ack_timeout_s, on_step=side.on_step)
+        return Primary(
+            participant.client,
+            participant.disk,
+            epoch,
+            ack_timeout_s=ack_timeout_s,
+            on_step=participant.on_step,
+        )
 
-    def backup(self, side, epoch):
+    def backup(self, participant, epoch):
         """Start and return a Backup on this participant."""
-        return self.place.started(Backup(side.client, side.disk, epoch, side.name, on_step=side.on_step))
+        return self.place.started(
+            Backup(participant.client, participant.disk, epoch, participant.name, on_step=participant.on_step)
+        )
 
     def recorded(self, ack_timeout_s=PATIENT_S):
         """Return "a", "b" and a Primary on "a". "b" is recorded as the backup but not started."""
-        a, b = self.side("a"), self.side("b")
+        a, b = self.participant("a"), self.participant("b")
         return a, b, self.primary(a, self.record(a, b), ack_timeout_s)
 
     def pair(self, ack_timeout_s=PATIENT_S):
@@ -144,20 +152,28 @@ class Cast:
     def member(self, name, ack_timeout_s=PATIENT_S, session_s=STEADY_SESSION_S):
         """Start and return a member. The first member to start becomes the primary."""
         link = self.place.link()
-        side = MemberSide(name, link, self.place.client(link, session_s), Disk(self._folder / name))
-        side.member = self.place.started(
-            Member(side.client, name, side.disk, ack_timeout_s=ack_timeout_s, on_step=side.on_step)
+        participant = MemberParticipant(
+            name, link, self.place.client(link, session_s), Disk(self._folder / name)
         )
-        return side
+        participant.member = self.place.started(
+            Member(
+                participant.client,
+                name,
+                participant.disk,
+                ack_timeout_s=ack_timeout_s,
+                on_step=participant.on_step,
+            )
+        )
+        return participant
 
     def members(self, *names, ack_timeout_s=PATIENT_S):
         """Start members in this order, and wait until the first two are primary and backup."""
-        sides = []
+        started = []
         for name in names:
-            sides.append(self.member(name, ack_timeout_s))
-            eventually(lambda: sides[-1].member._candidate.seat, what=f"{name} has a seat")
-        self.wait_for_pair(*sides[:2])
-        return sides
+            started.append(self.member(name, ack_timeout_s))
+            eventually(lambda: started[-1].member._candidate.seat, what=f"{name} has a seat")
+        self.wait_for_pair(*started[:2])
+        return started
 
     def wait_for_pair(self, primary, backup):
         """Wait until these members are primary and backup in the same epoch."""
@@ -174,24 +190,24 @@ class Cast:
     # -- ZooKeeper, accessed without any participant's link --
 
     def epoch(self):
-        data, stat = zk.wait(synced(self.eyes).get_async(paths.EPOCH), zk.Deadline(20))
+        data, stat = zk.wait(synced(self.observer).get_async(paths.EPOCH), zk.Deadline(20))
         return Epoch.from_znode(data, stat.version)
 
     def jobs(self):
-        return listed(self.eyes, paths.JOBS)
+        return listed(self.observer, paths.JOBS)
 
     def payload(self, job_id):
-        found = zk.get(synced(self.eyes), paths.job(job_id), zk.Deadline(20))
+        found = zk.get(synced(self.observer), paths.job(job_id), zk.Deadline(20))
         return found[0] if found else None
 
     def outcome(self, job_id):
-        return read_outcome(synced(self.eyes), job_id, zk.Deadline(20))
+        return read_outcome(synced(self.observer), job_id, zk.Deadline(20))
 
     def ack(self, job_id):
-        return read_ack(synced(self.eyes), job_id, zk.Deadline(20))
+        return read_ack(synced(self.observer), job_id, zk.Deadline(20))
 
     def create(self, path, data):
-        zk.wait(self.eyes.create_async(path, data), zk.Deadline(20))
+        zk.wait(self.observer.create_async(path, data), zk.Deadline(20))
 
     def publish(self, job_id, payload, ack=None):
         """Create a record without an outcome, as a crashed primary leaves it."""
@@ -201,11 +217,11 @@ class Cast:
 
     def blank(self, job_id):
         """Take the payload out of ZooKeeper, so that only disks can have it."""
-        zk.wait(self.eyes.set_async(paths.job(job_id), b"blank"), zk.Deadline(20))
+        zk.wait(self.observer.set_async(paths.job(job_id), b"blank"), zk.Deadline(20))
 
     def remove(self, job_id):
         """Delete a transaction's record, ACK and outcome atomically, as the cleanup would."""
-        removing = self.eyes.transaction()
+        removing = self.observer.transaction()
         for path in (paths.outcome(job_id), paths.backup_ack(job_id), paths.job(job_id)):
             removing.delete(path)
         zk.commit(removing, zk.Deadline(20))
@@ -226,7 +242,7 @@ def valid_ack(epoch, payload):
     return Ack(author=epoch.backup or "", epoch=epoch.number, size=digest.size, sha256=digest.sha256)
 
 
-class Ending:
+class BackgroundCall:
     """A call that runs in its own green thread."""
 
     def __init__(self, call, *args):
@@ -239,12 +255,12 @@ class Ending:
         return error or result
 
 
-def asked_again(call, *args):
+def retry_while_in_doubt(call, *args):
     """Retry a call while it is in doubt, and return its final result or exception."""
     outcomes = []
 
     def ask():
-        outcomes.append(Ending(call, *args).get())
+        outcomes.append(BackgroundCall(call, *args).get())
         return not isinstance(outcomes[-1], InDoubt)
 
     eventually(ask)
@@ -252,7 +268,7 @@ def asked_again(call, *args):
 
 
 @contextmanager
-def when_sent(client, path_end, act):
+def before_sending(client, path_end, act):
     """Call ``act`` once, just before sending the first transaction that creates a path ending in
     ``path_end``.
     """
@@ -301,16 +317,16 @@ class HeldDisk(Disk):
         return is_new
 
 
-def hold(side, role, only=None):
+def block_saves(participant, role, only=None):
     """Give this participant's role a HeldDisk, so that its saves block, and return the disk."""
-    side.disk = role._disk = held = HeldDisk(side.disk.folder, only)
+    participant.disk = role._disk = held = HeldDisk(participant.disk.folder, only)
     return held
 
 
-def crash(side):
+def crash(participant):
     """Stop a member and end its session at once.
 
     A test of the session timeout itself cuts the link instead.
     """
-    side.member.stop()
-    zk.disconnect(side.client)
+    participant.member.stop()
+    zk.disconnect(participant.client)
