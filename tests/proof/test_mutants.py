@@ -21,11 +21,11 @@ MOST_LINES = 12  # removed plus added: one guard, not a new protocol
 
 
 @pytest.fixture(scope="module")
-def as_it_is(tmp_path_factory):
+def unmutated_tree(tmp_path_factory):
     return copy_source_tree(tmp_path_factory.mktemp("tree"), ["app", "docs/examples"])
 
 
-def signed(patch):
+def changed_lines(patch):
     """Return the lines that the patch adds or removes."""
     lines = patch.read_text(encoding="utf-8").splitlines()
     return [line for line in lines if line[:1] in ("-", "+") and line[:4] not in ("--- ", "+++ ")]
@@ -42,23 +42,23 @@ def test_each_world_has_enough_mutants_and_all_exercises_are_mutants():
 
 
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: f"{mutant.world}/{mutant.name}")
-def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, as_it_is, tmp_path):
+def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, unmutated_tree, tmp_path):
     assert re.fullmatch(r"[A-Z]((?!\. ).)*\.", mutant.sentence), (
         f"begin {mutant.patch} with `# ` and one sentence that states the guarantee that it breaks"
     )
-    assert len(signed(mutant.patch)) <= MOST_LINES
-    changed = patched(mutant, as_it_is, tmp_path)
+    assert len(changed_lines(mutant.patch)) <= MOST_LINES
+    changed = patch_copies(mutant, unmutated_tree, tmp_path)
     assert changed
     for name in changed:
-        assert (tmp_path / name).read_bytes() != (as_it_is / name).read_bytes()
-        imported(tmp_path / name)
+        assert (tmp_path / name).read_bytes() != (unmutated_tree / name).read_bytes()
+        load_module_copy(tmp_path / name)
 
 
-def test_no_mutant_uses_an_undefined_name(as_it_is, tmp_path):
+def test_no_mutant_uses_an_undefined_name(unmutated_tree, tmp_path):
     """A NameError would be a crash, which does not show that the checker detects the mutant."""
     pytest.importorskip("ruff", reason="ruff, of requirements-dev.txt, knows the names")
     for mutant in MUTANTS:
-        patched(mutant, as_it_is, tmp_path / mutant.world / mutant.name)
+        patch_copies(mutant, unmutated_tree, tmp_path / mutant.world / mutant.name)
     rules = "F821,F822,F823"
     found = python("-m", "ruff", "check", "--isolated", "--no-cache", "--select", rules, tmp_path)
     assert found.returncode == 0, found.stdout
@@ -68,14 +68,14 @@ def test_no_mutant_uses_an_undefined_name(as_it_is, tmp_path):
 @pytest.mark.parametrize(
     "tool", [("git", "apply"), ("patch", "--force", "-p1", "--input")], ids=["git", "patch"]
 )
-def test_the_usual_tools_apply_and_undo_every_mutant(tool, as_it_is, tmp_path):
+def test_the_usual_tools_apply_and_undo_every_mutant(tool, unmutated_tree, tmp_path):
     require_program(tool[0])
     for mutant in MUTANTS:
         ours = tmp_path / mutant.world / mutant.name / "ours"
         theirs = ours.with_name("theirs")
-        changed = patched(mutant, as_it_is, ours)
+        changed = patch_copies(mutant, unmutated_tree, ours)
         shutil.copytree(ours, theirs)
-        for options, expected in (["-R"], as_it_is), ([], ours):
+        for options, expected in (["-R"], unmutated_tree), ([], ours):
             process = ended(*tool, mutant.patch, *options, cwd=theirs)
             advice = f"give each change in {mutant.patch} a line of context on both sides"
             assert process.returncode == 0, f"{process.stdout}{process.stderr}{advice}"
@@ -83,7 +83,7 @@ def test_the_usual_tools_apply_and_undo_every_mutant(tool, as_it_is, tmp_path):
                 assert (theirs / name).read_bytes() == (expected / name).read_bytes(), advice
 
 
-def patched(mutant, tree, to):
+def patch_copies(mutant, tree, to):
     """Apply the mutant to copies of only the files that it names, and return their names."""
     lines = mutant.patch.read_text(encoding="utf-8").splitlines()
     for name in [line.removeprefix("--- a/") for line in lines if line.startswith("--- a/")]:
@@ -92,7 +92,7 @@ def patched(mutant, tree, to):
     return apply(mutant.patch, to)
 
 
-def imported(path):
+def load_module_copy(path):
     """Execute the file as a module under another name, so that the real module stays in place."""
     spec = importlib.util.spec_from_file_location("mutated", path)
     module = importlib.util.module_from_spec(spec)

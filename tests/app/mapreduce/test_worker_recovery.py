@@ -3,7 +3,7 @@
 import pytest
 
 from tests.app.mapreduce import recovery_scenarios
-from tests.proof.simulation.playing import scene_player
+from tests.proof.simulation.playing import scenario_runner
 
 pytestmark = pytest.mark.slow
 
@@ -11,7 +11,7 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def run():
     """Yield a function that runs a scenario of ``recovery_scenarios`` and returns its result."""
-    with scene_player(recovery_scenarios) as play:
+    with scenario_runner(recovery_scenarios) as play:
         yield play
 
 

@@ -24,7 +24,7 @@ def pages(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def measured(pages):
+def matrix_report(pages):
     """The JSON report of one run that ended with a verdict. The run starts its own ensemble."""
     options = ["--rows", ",".join(ROWS), "--seed", "1", "--json", "--html", str(pages)]
     result = python("-m", "proof", "matrix", *options, timeout=580)
@@ -37,34 +37,34 @@ def measured(pages):
     return report
 
 
-def violated(measured, mechanism):
-    cells = [row["cells"].values() for row in measured["rows"] if row["mechanism"] == mechanism]
+def violated_cells(matrix_report, mechanism):
+    cells = [row["cells"].values() for row in matrix_report["rows"] if row["mechanism"] == mechanism]
     return [cell for cell in chain(*cells) if cell["verdict"] == "violated"]
 
 
-def test_each_row_is_measured_without_faults_and_under_them(measured):
-    assert [(row["mechanism"], row["faults"]) for row in measured["rows"]] == [
+def test_each_row_is_measured_without_faults_and_under_them(matrix_report):
+    assert [(row["mechanism"], row["faults"]) for row in matrix_report["rows"]] == [
         (name, faults) for name in ROWS for faults in ("none", "standard")
     ]
-    assert all(row["operations"] > 0 for row in measured["rows"])
+    assert all(row["operations"] > 0 for row in matrix_report["rows"])
 
 
-def test_the_full_quorum_protocol_violates_no_model(measured):
-    assert violated(measured, "quorum") == []
-    assert measured["verdict"] == "held", measured["sentence"]
+def test_the_full_quorum_protocol_violates_no_model(matrix_report):
+    assert violated_cells(matrix_report, "quorum") == []
+    assert matrix_report["verdict"] == "held", matrix_report["sentence"]
 
 
-def test_exactly_the_violated_cells_have_a_witness(measured):
+def test_exactly_the_violated_cells_have_a_witness(matrix_report):
     """Random faults may cause no violation. test_systems.py forces one."""
-    cells = [cell for row in measured["rows"] for cell in row["cells"].values()]
+    cells = [cell for row in matrix_report["rows"] for cell in row["cells"].values()]
     decided = [cell for cell in cells if cell["verdict"] in ("held", "violated")]
     assert decided
     assert [bool(cell["indexes"]) for cell in decided] == [cell["verdict"] == "violated" for cell in decided]
-    assert all(cell["witness"] for cell in violated(measured, "notes-quorum"))
+    assert all(cell["witness"] for cell in violated_cells(matrix_report, "notes-quorum"))
 
 
-def test_timelines_exist_for_violations_and_are_linked(measured, pages):
+def test_timelines_exist_for_violations_and_are_linked(matrix_report, pages):
     index = (pages / "index.html").read_text(encoding="utf-8")
     timelines = {page.name for page in pages.glob("*.html")} - {"index.html"}
-    assert bool(timelines) == any(violated(measured, mechanism) for mechanism in ROWS)
+    assert bool(timelines) == any(violated_cells(matrix_report, mechanism) for mechanism in ROWS)
     assert all(f'href="{page}"' in index for page in timelines)

@@ -17,7 +17,7 @@ from tests.proof.simulation.playing import copy_of_the_code
 
 
 @dataclass(frozen=True)
-class Ended:
+class SeedResult:
     """The result of running a seed."""
 
     outcome: str
@@ -46,7 +46,7 @@ def play(tmp_path_factory):
             print(json.dumps([str(tree), seeds]), file=runner.stdin, flush=True)
             result = json.loads(runner.stdout.readline() or "null")
             assert result, log.read_text(errors="replace")[-2000:]
-            return Ended(*result)
+            return SeedResult(*result)
 
         yield run
         runner.stdin.close()

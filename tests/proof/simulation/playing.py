@@ -1,4 +1,7 @@
-"""These helpers run simulation scenes in separate processes, and copy the code for a test that changes it."""
+"""These helpers run simulation scenarios in separate processes.
+
+They also copy the code for a test that changes it.
+"""
 
 import gc
 import json
@@ -24,15 +27,18 @@ def copy_of_the_code(to):
 
 
 def scenes(module, *names):
-    """Run scenes of a module, and return their results by name. A name may be followed by arguments."""
+    """Run scenarios of a module, and return their results by name. A name may be followed by arguments."""
     process = python("-W", "ignore", "-m", module.__name__, *names, env=_environment(), timeout=600)
     assert process.returncode == 0, process.stderr[-2000:]
     return dict(json.loads(line) for line in process.stdout.splitlines())
 
 
 @contextmanager
-def scene_player(module):
-    """Yield a function that runs one scene of a module and returns its result. Python starts only once."""
+def scenario_runner(module):
+    """Yield a function that runs one scenario of a module and returns its result.
+
+    Python starts only once.
+    """
     command, pipe = [sys.executable, "-W", "ignore", "-m", module.__name__], subprocess.PIPE
     with subprocess.Popen(command, cwd=TOP, env=_environment(), stdin=pipe, stdout=pipe, text=True) as player:
 
@@ -50,15 +56,15 @@ def _environment():
 
 
 def answer(module, *given):
-    """Run the scenes named on the command line, or else in the input, and print each result as a JSON line.
+    """Run the scenarios named on the command line, or else in the input.
 
-    Each scene runs in a forked process, because a process can start virtual time only once and cannot undo
-    it.
+    Each result is printed as a JSON line. Each scenario runs in a forked process, because a process can start
+    virtual time only once and cannot undo it.
     """
     gc.freeze()  # or each fork's garbage collector would copy all imported objects
     for name in sys.argv[1:] or sys.stdin:
-        scene, *arguments = name.split()
+        scenario, *arguments = name.split()
         with multiprocessing.get_context("fork").Pool(1) as pool:
-            result = pool.apply(module[scene], (*arguments, *given))
+            result = pool.apply(module[scenario], (*arguments, *given))
         sys.stdout.write(json.dumps([name, result]) + "\n")
         sys.stdout.flush()

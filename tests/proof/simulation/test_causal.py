@@ -12,7 +12,7 @@ from app.checker.check_all_models import judge_all
 from app.checker.json_lines import read_history
 from app.consistency.causal import FULL
 from tests.app.checker import model_oracles as oracle
-from tests.proof.simulation import causal_scenes
+from tests.proof.simulation import causal_scenarios
 from tests.proof.simulation.playing import scenes
 
 pytestmark = pytest.mark.slow
@@ -23,12 +23,12 @@ CHOICES = ("0123", "none", "0", "1", "2", "3", "123", "023", "013", "012")
 
 
 @pytest.fixture(scope="module")
-def played():
+def scenario_results():
     small = [f"small_histories {positions} {SEEDS}" for positions in CHOICES]
-    return scenes(causal_scenes, *small, *(f"first_violation_without {n}" for n in range(len(FULL))))
+    return scenes(causal_scenarios, *small, *(f"first_violation_without {n}" for n in range(len(FULL))))
 
 
-def by_the_reference(operations):
+def oracle_verdicts(operations):
     is_convergent = oracle.is_causally_convergent(operations)
     return oracle.session_verdicts(operations) | {
         "causal convergence": "held" if is_convergent else "violated"
@@ -41,13 +41,13 @@ def test_the_real_code_holds(play):
 
 
 @pytest.mark.parametrize("positions", CHOICES)
-def test_the_reference_agrees_on_small_histories(played, positions):
-    promised, compared = promised_models(causal_scenes.switched_on(positions)), 0
-    for outcome, lines in played[f"small_histories {positions} {SEEDS}"]:
+def test_the_reference_agrees_on_small_histories(scenario_results, positions):
+    promised, compared = promised_models(causal_scenarios.enabled_guarantees(positions)), 0
+    for outcome, lines in scenario_results[f"small_histories {positions} {SEEDS}"]:
         history = read_history(lines)
         assert outcome == "held", lines
         if any(operation.outcome == "ok" for operation in history.operations):
-            found, reference = judge_all(history, together=True), by_the_reference(history.operations)
+            found, reference = judge_all(history, together=True), oracle_verdicts(history.operations)
             assert {name: found[name].verdict for name in CLAIMED_MODELS} == reference, lines
             assert all(reference[name] == "held" for name in promised), lines
             compared += 1
@@ -55,14 +55,14 @@ def test_the_reference_agrees_on_small_histories(played, positions):
 
 
 @pytest.mark.parametrize("missing", FULL)
-def test_a_guarantee_that_is_off_is_violated_and_the_others_hold(played, missing):
-    outcome, lines = played[f"first_violation_without {FULL.index(missing)}"]
+def test_a_guarantee_that_is_off_is_violated_and_the_others_hold(scenario_results, missing):
+    outcome, lines = scenario_results[f"first_violation_without {FULL.index(missing)}"]
     history = read_history(lines)
     found = judge_all(history, together=True)
     assert outcome == "held"
     assert [name for name in FULL if found[name].verdict == "violated"] == [missing]
     witness = [history.operations[index] for index in found[missing].indexes]
-    assert by_the_reference(witness)[missing] == "violated"
+    assert oracle_verdicts(witness)[missing] == "violated"
 
 
 @pytest.mark.parametrize(

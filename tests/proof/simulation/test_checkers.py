@@ -15,7 +15,7 @@ from proof.chaos.audit import is_intact
 from proof.simulation.workloads import pair_workload, primary_backup_checker as pair_audit
 from proof.simulation.workloads.eventual_checker import ConfigLog, ConfigWrite, RequestedWrites, check_updates
 from proof.simulation.workloads.worker_checker import WorkerLogChecker, check_responses, leftovers
-from tests.proof.simulation import worker_scenes
+from tests.proof.simulation import worker_scenarios
 from tests.proof.simulation.playing import scenes
 
 OUTCOME = Outcome.of("committed", Epoch(1, "worker-1", "seat"), Digest.of(b"payload"))
@@ -28,15 +28,15 @@ def store(tmp_path):
     nodes = {path: SimpleNamespace(children=set()) for path in (*paths.ROOTS, paths.history_page(0))}
     nodes[paths.HISTORY].children.add("00000000")
     for number, job_id in enumerate(("ant", "bee")):
-        ended(nodes, job_id, number)
-        entry(nodes, job_id, number)
+        add_finished_job(nodes, job_id, number)
+        add_history_entry(nodes, job_id, number)
         (tmp_path / "shared" / "results" / f"{job_id}.txt").write_text(job_id)
     store = SimpleNamespace(nodes=nodes, root=tmp_path)
     store.left = lambda: {what for what, names in leftovers(store, tmp_path, 0).items() if names}
     return store
 
 
-def ended(nodes, job_id, number):
+def add_finished_job(nodes, job_id, number):
     """Add the record of a finished job to `nodes`."""
     manifest = Manifest(job="seals", name=job_id, size=1, sha256="0" * 64)
     result = Result(state="done", job="seals", name=job_id, file=f"{job_id}.txt")
@@ -45,7 +45,7 @@ def ended(nodes, job_id, number):
     nodes[paths.ended(job_id)] = SimpleNamespace(children=set(), data=record.to_bytes())
 
 
-def entry(nodes, job_id, number):
+def add_history_entry(nodes, job_id, number):
     """Add a job's entry to the history in `nodes`."""
     nodes[paths.history_page(0)].children.add(paths.history(0, number, job_id).rpartition("/")[2])
 
@@ -68,14 +68,14 @@ def test_ack_of_an_unpublished_payload_and_early_deletion_are_violations():
     ensemble = SimpleNamespace(listeners=[], nodes={paths.JOBS: SimpleNamespace(children=range(KEEP_LAST))})
     stage = SimpleNamespace(ensemble=ensemble, moments=None)
     log = pair_audit.PairLogChecker(stage, SimpleNamespace(names=["node-1"], had=lambda *_: True))
-    hear(log, paths.job("a"), b"payload")
-    hear(log, paths.backup_ack("a"), ack_of(b"payload"))
-    hear(log, paths.outcome("old"), None)
+    notify_change(log, paths.job("a"), b"payload")
+    notify_change(log, paths.backup_ack("a"), ack_of(b"payload"))
+    notify_change(log, paths.outcome("old"), None)
     assert log.complaints == []
 
     ensemble.nodes[paths.JOBS].children = range(KEEP_LAST - 1)
-    hear(log, paths.backup_ack("a"), ack_of(b""))
-    hear(log, paths.outcome("older"), None)
+    notify_change(log, paths.backup_ack("a"), ack_of(b""))
+    notify_change(log, paths.outcome("older"), None)
     found = [complaint.promise for complaint in log.complaints]
     assert found == ["the backup acknowledges the published payload", "the last thousand records are kept"]
 
@@ -84,7 +84,7 @@ def ack_of(payload):
     return Ack.by("node-1", Epoch(1, "node-2", "seat"), Digest.of(payload)).to_bytes()
 
 
-def hear(log, path, data):
+def notify_change(log, path, data):
     """Notify the log of a change to the znode at `path`."""
     node = None if data is None else SimpleNamespace(data=data)
     log._heard(SimpleNamespace(changes=[SimpleNamespace(path=path, kind="created", node=node)]))
@@ -148,13 +148,13 @@ def test_configuration_write_makes_one_change_and_restores_no_old_value():
 
 
 def test_finished_job_must_be_listed_once_with_a_unique_number(store):
-    entry(store.nodes, "bee", 2)
+    add_history_entry(store.nodes, "bee", 2)
     assert store.left() == {LISTED}
     store.nodes[paths.history_page(0)].children.clear()
     assert store.left() == {LISTED}
     for job_id in ("ant", "bee"):
-        ended(store.nodes, job_id, 7)
-        entry(store.nodes, job_id, 7)
+        add_finished_job(store.nodes, job_id, 7)
+        add_history_entry(store.nodes, job_id, 7)
     assert store.left() == {LISTED}
 
 
@@ -177,8 +177,8 @@ def test_copy_is_verified_by_content_and_not_by_size(tmp_path):
 
 
 def test_cluster_or_pair_that_does_not_recover_is_a_violation():
-    scene = "a_worker_that_never_comes_back"
-    assert len(scenes(worker_scenes, scene)[scene]) == 1
+    scenario = "a_worker_that_never_comes_back"
+    assert len(scenes(worker_scenarios, scenario)[scenario]) == 1
     audit = SimpleNamespace(verdicts=lambda: [("a check", Verdict("held", "it passed"))])
     verdicts = pair_workload._verdicts(audit, healthy=False)
     assert [verdict.outcome for _, verdict in verdicts] == ["held", "violated"]

@@ -1,6 +1,6 @@
 """This test checks that the simulated ensemble gives ZooKeeper's guarantees and shows its anomalies."""
 
-from tests.proof.simulation import scenes as on_the_ensemble
+from tests.proof.simulation import scenarios as on_the_ensemble
 from tests.proof.simulation.playing import scenes
 
 EXPECTED = {
@@ -22,5 +22,5 @@ EXPECTED = {
 }  # fmt: skip
 
 
-def test_each_scene_ends_as_on_real_servers():
+def test_each_scenario_ends_as_on_real_servers():
     assert scenes(on_the_ensemble, *EXPECTED) == EXPECTED

@@ -18,7 +18,7 @@ def simulate(tree, *options):
 
 
 @pytest.fixture(scope="module")
-def broken(tmp_path_factory):
+def broken_project(tmp_path_factory):
     """Return a copy of the project in which a read uses a plain get."""
     require_program("git")
     tree = mutants.copy_source_tree(tmp_path_factory.mktemp("broken"), ("app", "lab", "proof"))
@@ -40,21 +40,21 @@ def test_world_holds_and_a_seed_repeats_its_history_exactly(world, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
-def test_violation_is_caught_shrunk_drawn_and_reproducible(broken):
+def test_violation_is_caught_shrunk_drawn_and_reproducible(broken_project):
     # The options of docs/guides/exercises.md. Seed 12 cannot be shrunk, but seed 18 shrinks a lot.
     options = "--workload quorum --seconds 120 --from 15 --timeline seen.html"
-    found = simulate(broken, *options.split())
+    found = simulate(broken_project, *options.split())
     assert found.returncode == 1, found.stdout
     verdict = found.stdout.splitlines()[-1]
     assert re.match(r'VERDICT violated: linearizable: ("\w": )?client-', verdict)
-    assert "linearizable" in (broken / "seen.html").read_text()
-    [history] = broken.glob("simulate-results/*.jsonl")
+    assert "linearizable" in (broken_project / "seen.html").read_text()
+    [history] = broken_project.glob("simulate-results/*.jsonl")
     once = history.read_bytes()
     # A stale read needs a write and a read; most seeds have two hundred operations. If this fails, find
     # another starting seed, and update the page too.
     assert once.count(b'"op": "read"') + once.count(b'"op": "write"') < 10
     command = re.search(r"again .* simulate (.*)", found.stdout)
-    again = simulate(broken, *shlex.split(command[1]))
+    again = simulate(broken_project, *shlex.split(command[1]))
     assert again.returncode == 1
     assert again.stdout.splitlines()[-1] == verdict
     assert history.read_bytes() == once

@@ -6,8 +6,8 @@ from functools import cache
 import pytest
 
 from tests.commands import ROOT
-from tests.proof.simulation import typed_znode_scenes
-from tests.proof.simulation.playing import scene_player
+from tests.proof.simulation import typed_znode_scenarios
+from tests.proof.simulation.playing import scenario_runner
 
 NAMES = {"id": "job_1", "i": "1", "j": "2", "page": "00000000", "number": "0000000000"}
 
@@ -21,7 +21,7 @@ def documented_paths():
 
 @pytest.fixture(scope="module")
 def play():
-    with scene_player(typed_znode_scenes) as player:
+    with scenario_runner(typed_znode_scenarios) as player:
         yield cache(player)
 
 

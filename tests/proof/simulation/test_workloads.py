@@ -5,7 +5,7 @@ tests/proof/simulation/test_simulate.py also runs the workloads on the real code
 
 import pytest
 
-from tests.proof.simulation import worker_scenes
+from tests.proof.simulation import worker_scenarios
 from tests.proof.simulation.playing import copy_of_the_code, scenes
 
 
@@ -111,7 +111,7 @@ def test_worker_bugs_found_by_simulation_stay_fixed():
         # The task's fencing token starts again when its znode is recreated.
         "a_task_computed_by_a_plan_that_was_replaced": "next",
     }
-    assert scenes(worker_scenes, *expected) == expected
+    assert scenes(worker_scenarios, *expected) == expected
 
 
 @pytest.mark.slow

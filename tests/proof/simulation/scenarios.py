@@ -1,4 +1,7 @@
-"""These scenes exercise the simulated ensemble: ``python -m tests.proof.simulation.scenes NAME ...``."""
+"""These scenarios exercise the simulated ensemble.
+
+Run them with ``python -m tests.proof.simulation.scenarios NAME ...``.
+"""
 
 import random
 from functools import partial
@@ -29,7 +32,7 @@ def _stage():
         seed += 1
 
 
-def _ends(act):
+def _result_or_error(act):
     """Return the result of `act` as a string, or the name of the exception that it raises."""
     try:
         return str(act())
@@ -77,7 +80,7 @@ def a_request_whose_connection_is_lost_may_happen_later():
         link = stage.line()
         other = stage.connect(link, 10.0)
         link.cut(replies=False)
-        outcome = _ends(partial(other.create, f"/late-{number}"))
+        outcome = _result_or_error(partial(other.create, f"/late-{number}"))
         link.heal()
         eventlet.sleep(2)
         happened[f"{outcome}, and it is {'there' if client.exists(f'/late-{number}') else 'not'}"] += 1
@@ -124,11 +127,11 @@ def no_majority_no_answer():
     for server in stage.ensemble.servers[:2]:
         server.kill()
     request = client.create_async("/x")
-    outcome = _ends(lambda: zk.wait(request, zk.Deadline(5)))
+    outcome = _result_or_error(lambda: zk.wait(request, zk.Deadline(5)))
     for server in stage.ensemble.servers[:2]:
         server.restart()
     eventlet.sleep(10)
-    return [outcome in ("ConnectionLoss", "TimeoutError"), _ends(lambda: client.create("/y"))]
+    return [outcome in ("ConnectionLoss", "TimeoutError"), _result_or_error(lambda: client.create("/y"))]
 
 
 def a_leader_is_away_for_less_than_an_election(hurt, heal):

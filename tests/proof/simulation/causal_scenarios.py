@@ -1,4 +1,4 @@
-"""These scenes run the workload `causal` with chosen session guarantees, and return the histories.
+"""These scenarios run the workload `causal` with chosen session guarantees, and return the histories.
 
 A guarantee is named by its position in `causal.FULL`, so "013" switches on all but the third.
 """
@@ -13,14 +13,14 @@ from tests.proof.simulation.playing import answer
 SMALL = 7  # operations; the reference checkers take exponential time
 
 
-def switched_on(positions):
+def enabled_guarantees(positions):
     return [name for position, name in enumerate(FULL) if str(position) in positions]
 
 
 def small_histories(positions, seeds):
     """Return the outcome and the history of each seed, cut short after a few operations."""
     specs = [RunSpec("causal", seed, clients=2, operations=SMALL) for seed in range(1, int(seeds) + 1)]
-    results = [play(spec, switched_on(positions)) for spec in specs]
+    results = [play(spec, enabled_guarantees(positions)) for spec in specs]
     return [(result.outcome, result.history) for result in results]
 
 

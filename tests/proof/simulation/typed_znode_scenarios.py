@@ -1,6 +1,6 @@
-"""This scene writes a znode by hand, as a student does in zkCli, and records what the workers then do.
+"""This scenario writes a znode by hand, as a student does in zkCli, and records what the workers then do.
 
-Run it with ``python -m tests.proof.simulation.typed_znode_scenes "typed /jobs/job_1 none"``.
+Run it with ``python -m tests.proof.simulation.typed_znode_scenarios "typed /jobs/job_1 none"``.
 """
 
 import logging
@@ -36,11 +36,13 @@ def typed(path, kind, folder):
         seen["look"] = describe_znode(client, path)
         for host in hosts:
             host.start()
-        seen["after the start"] = _use(hosts, "first")
+        seen["after the start"] = _exercise_cluster(hosts, "first")
         _write(client, path, DATA[kind])
         for master in [host for host in hosts if host.leads]:
             master.crash()
-        seen["after the failover"] = _use([host for host in hosts if not host.process.is_dead], "second")
+        seen["after the failover"] = _exercise_cluster(
+            [host for host in hosts if not host.process.is_dead], "second"
+        )
     return seen | {"log": errors.getvalue().replace(str(root), "").splitlines()}
 
 
@@ -54,7 +56,7 @@ def _write(client, path, data):
             client.create(znode, data)
 
 
-def _use(hosts, key):
+def _exercise_cluster(hosts, key):
     """Wait for a master, change the configuration and run a job. Return the responses by request."""
     until(lambda: any(host.leads for host in hosts), TIMEOUT_S, 1.0)
     eventlet.sleep(2)  # the master finds its backup

@@ -1,6 +1,6 @@
-"""These scenes exercise the simulated workers.
+"""These scenarios exercise the simulated workers.
 
-Run them with ``python -m tests.proof.simulation.worker_scenes SCENE ...``.
+Run them with ``python -m tests.proof.simulation.worker_scenarios SCENARIO ...``.
 """
 
 import json
@@ -29,7 +29,7 @@ from proof.simulation.workloads.worker_workload import WorkerRun, _finish_and_au
 from tests.proof.simulation.playing import answer
 
 
-def _workers(folder):
+def _start_workers(folder):
     """Start simulated workers in a new folder. Return their `WorkerRun` and their shared volume's path."""
     root = Path(tempfile.mkdtemp(dir=folder))
     return WorkerRun(SimulationHarness(RunSpec("worker", 1)), root), root / "shared"
@@ -37,7 +37,7 @@ def _workers(folder):
 
 def an_upload_that_was_copied_after_its_jobs_end(folder):
     """Return the uploads and the number of results on the shared volume after the master has changed."""
-    world, shared = _workers(folder)
+    world, shared = _start_workers(folder)
     world.users[0].act(1)
     assert until(lambda: bool(world.judge.manifests) and not world.judge.unfinished(), 60, 1.0)
     until(lambda: not any((shared / "uploads").iterdir()), 60, 1.0)
@@ -51,7 +51,7 @@ def an_upload_that_was_copied_after_its_jobs_end(folder):
 
 def a_master_that_is_asked_to_end_during_jobs(folder):
     """Return whether the master's process exits by itself."""
-    world, _ = _workers(folder)
+    world, _ = _start_workers(folder)
     for user in world.users:
         eventlet.spawn(user.act, 2)
     world.stage.moments.wait(InjectionPoint.CLAIMED, 60)
@@ -62,7 +62,7 @@ def a_master_that_is_asked_to_end_during_jobs(folder):
 
 def jobs_whose_large_reduced_value_is_lost(folder):
     """Return whether any value was lost, the unfinished jobs, and the violations."""
-    world, shared = _workers(folder)
+    world, shared = _start_workers(folder)
     lost = set()
 
     def claimed(task, *_):
@@ -84,7 +84,7 @@ def jobs_whose_large_reduced_value_is_lost(folder):
 
 def a_worker_that_has_another_shared_folder(folder):
     """Return the unfinished jobs and the violations."""
-    world, _ = _workers(folder)
+    world, _ = _start_workers(folder)
     blind = next(host for host in world.hosts if host.worker.session.role == "worker")
     blind.worker.resources.shared.__init__(Path(folder) / "elsewhere")
     world.users[0].act(6)
@@ -94,7 +94,7 @@ def a_worker_that_has_another_shared_folder(folder):
 
 def a_job_whose_offer_was_left_on_the_board(folder):
     """Return whether the job fails."""
-    world, _ = _workers(folder)
+    world, _ = _start_workers(folder)
     client, old = world.stage.connect(world.stage.line(), 60.0), paths.board(job_id_for("key"))
     zk.wait(client.create_async(old, b"old"), zk.Deadline(60))
     transactions_of_a_small_job(folder, world)
@@ -103,7 +103,7 @@ def a_job_whose_offer_was_left_on_the_board(folder):
 
 def a_job_whose_record_was_deleted(folder):
     """Return the job's error, and whether the job has a number among the finished jobs."""
-    world, _ = _workers(folder)
+    world, _ = _start_workers(folder)
     client = world.stage.connect(world.stage.line(), 60.0)
     upload = TrackedUpload("a.txt", "wordcount", b"ant", b'{"ant": 1}', None, "key")
     world.judge.expect(upload)
@@ -118,7 +118,7 @@ def a_job_whose_record_was_deleted(folder):
 
 def a_job_whose_plan_was_deleted(folder):
     """Return the job's outcome under the next master."""
-    world, _ = _workers(folder)
+    world, _ = _start_workers(folder)
     client = world.stage.connect(world.stage.line(), 60.0)
     data = (b"\xff" * seals.ROW_BYTES) * 30
     upload = TrackedUpload("a", "seals", data, seals.result_of(data), None, "key")
@@ -133,7 +133,7 @@ def a_job_whose_plan_was_deleted(folder):
 
 def transactions_of_a_small_job(folder, world=None):
     """Count a job's ZooKeeper transactions from upload to end, without faults. Every server logs each one."""
-    world = world or _workers(folder)[0]
+    world = world or _start_workers(folder)[0]
     upload = TrackedUpload("a.txt", "wordcount", b"ant", b'{"ant": 1}', None, "key")
     seen = []
     world.judge.expect(upload)
@@ -173,7 +173,7 @@ def a_task_computed_by_a_plan_that_was_replaced(folder):
 
 def a_job_that_is_edited_while_it_runs(folder):
     """Return how many pieces each version of the job's file has counted."""
-    world, shared = _workers(folder)
+    world, shared = _start_workers(folder)
     code = Path(tempfile.mkdtemp(dir=folder)) / "edited.py"
     code.write_text(EDITED)
     jobs.__path__.append(str(code.parent))
@@ -209,7 +209,7 @@ JOB = Edited()
 
 def a_worker_that_never_comes_back(folder):
     """Return the violations that the final check reports."""
-    world, _ = _workers(folder)
+    world, _ = _start_workers(folder)
     next(host for host in world.hosts if not host.leads).crash()
     return [str(violation) for violation in _finish_and_audit(world)["final state"]]
 
