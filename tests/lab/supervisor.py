@@ -63,7 +63,7 @@ class Supervisor:
         """Return the temporary files, processes and containers that still exist."""
         left = [str(path) for path in self.directory.iterdir()]
         left += [line for line in running_processes().values() if str(self.directory) in line]
-        return left + [name for process in self._started for name in of_engine(process.pid)]
+        return left + [name for process in self._started for name in containers_and_networks(process.pid)]
 
     def close(self):
         if not IS_POSIX:
@@ -74,7 +74,7 @@ class Supervisor:
         shutil.rmtree(self.directory, ignore_errors=True)
 
 
-def of_engine(pid):
+def containers_and_networks(pid):
     """Return the names of the containers and networks that the process ``pid`` created."""
     label = {"label": f"{docker_backend.LABEL}={pid}"}
     try:
@@ -101,7 +101,7 @@ def supervisor():
         opened.close()
 
 
-class Running:
+class RunningLab:
     """A `lab up --json` that is ready, with its JSON announcement and its lines of standard error."""
 
     def __init__(self, process):
@@ -139,7 +139,7 @@ class Running:
         """Wait until the worker at the URL is ready, and return its name and role."""
 
         def told():
-            response = answer(f"{url or self.url}/readyz")
+            response = get_with_retries(f"{url or self.url}/readyz")
             return response.status_code == 200 and response.json()
 
         return until(told, lambda: self.said)
@@ -151,7 +151,7 @@ class Running:
     def wait_whole(self):
         """Wait until every worker is ready, because an earlier test may have killed one."""
         urls = [f"{worker['url']}/readyz" for worker in self.announced["workers"]]
-        until(lambda: all(answer(url).status_code == 200 for url in urls), lambda: self.said)
+        until(lambda: all(get_with_retries(url).status_code == 200 for url in urls), lambda: self.said)
 
     def end(self, signum=signal.SIGTERM):
         """Send the signal and return the exit status."""
@@ -161,7 +161,7 @@ class Running:
         return status
 
 
-def answer(url):
+def get_with_retries(url):
     """Return the response to a GET request, retrying after transport errors."""
     deadline = time.monotonic() + NEW_MASTER_S
     while True:

@@ -18,7 +18,7 @@ from tests import forked
 from tests.commands import python
 from tests.conftest import ROOT, until
 from tests.lab.conftest import need
-from tests.lab.supervisor import RUN_S, of_engine
+from tests.lab.supervisor import RUN_S, containers_and_networks
 
 
 def announced(process):
@@ -122,7 +122,7 @@ def test_next_run_removes_the_containers_of_a_killed_supervisor(lab):
     need("docker")
     process = lab.start("servers", "--json", *ONE, "--backend", "docker")
     announced(process)
-    assert of_engine(process.pid)
+    assert containers_and_networks(process.pid)
     process.kill()  # from now on any laboratory of this machine may sweep them
     process.communicate(timeout=RUN_S)
     lab.run("run", *ONE, "--backend", "docker", "--", "true")

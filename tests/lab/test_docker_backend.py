@@ -45,7 +45,7 @@ class Engine(BaseHTTPRequestHandler):
 
 
 @pytest.fixture
-def here(monkeypatch):
+def engine_folder(monkeypatch):
     """Start a fake engine, make it the only one that Docker's configuration names, and yield its folder."""
     for name in [name for name in os.environ if name.startswith(("DOCKER_", "MINIKUBE_"))]:
         monkeypatch.delenv(name)
@@ -89,9 +89,9 @@ def test_engine_is_local_if_it_shares_our_loopback(url, mark, here):
         ({"DOCKER_CONTEXT": "misspelt"}, False),
     ],
 )
-def test_engine_is_chosen_as_the_docker_command_chooses_it(here, monkeypatch, told, answers):
+def test_engine_is_chosen_as_the_docker_command_chooses_it(engine_folder, monkeypatch, told, answers):
     for name, value in told.items():
-        monkeypatch.setenv(name, value.format(here=here))
+        monkeypatch.setenv(name, value.format(here=engine_folder))
     if answers:
         docker_backend.connect(pytest.fail).close()
     else:
@@ -99,27 +99,27 @@ def test_engine_is_chosen_as_the_docker_command_chooses_it(here, monkeypatch, to
             docker_backend.connect(pytest.fail)
 
 
-def test_local_engine_is_used_after_minikube_docker_env(here, monkeypatch):
+def test_local_engine_is_used_after_minikube_docker_env(engine_folder, monkeypatch):
     messages = []
     with nobody_listens() as port:
         monkeypatch.setenv("DOCKER_HOST", f"tcp://127.0.0.1:{port}")
-        monkeypatch.setenv("DOCKER_CERT_PATH", str(here))
+        monkeypatch.setenv("DOCKER_CERT_PATH", str(engine_folder))
         with pytest.raises(UnavailableError, match="certificate"):
             docker_backend.connect(pytest.fail)  # without the mark it would be asked, by TLS
         monkeypatch.setenv("MINIKUBE_ACTIVE_DOCKERD", "minikube")
         docker_backend.connect(messages.append).close()
     (message,) = messages
     assert f"tcp://127.0.0.1:{port}" in message
-    assert message.endswith(f"unix://{here}/engine.sock")
+    assert message.endswith(f"unix://{engine_folder}/engine.sock")
 
 
-def test_permission_error_is_reported_with_a_remedy(here, monkeypatch):
+def test_permission_error_is_reported_with_a_remedy(engine_folder, monkeypatch):
     monkeypatch.setattr(socket.socket, "connect", Mock(side_effect=PermissionError(13, "Permission denied")))
     with pytest.raises(UnavailableError, match="usermod -aG docker"):
         docker_backend.connect()
 
 
-def test_image_is_pulled_when_credentials_cannot_be_read(here):
+def test_image_is_pulled_when_credentials_cannot_be_read(engine_folder):
     """As in WSL2, where config.json names a program of Windows."""
     engine = docker_backend.connect()
     docker_backend.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
@@ -135,7 +135,7 @@ DENIED = {"message": "pull access denied for zookeeper, repository does not exis
     ("status", "body", "reason"),
     [(200, BROKEN_OFF, "the download did not finish; `docker pull zookeeper`"), (404, DENIED, "pull access")],
 )
-def test_a_failed_pull_is_not_reported_as_a_missing_image(here, monkeypatch, status, body, reason):
+def test_a_failed_pull_is_not_reported_as_a_missing_image(engine_folder, monkeypatch, status, body, reason):
     """Once a download has begun, the engine reports an error in the body of a response with status 200."""
     monkeypatch.setattr(Engine, "pulled", False)
     monkeypatch.setattr(Engine, "do_POST", lambda engine: engine.answer(status, body))
@@ -147,7 +147,7 @@ def test_a_failed_pull_is_not_reported_as_a_missing_image(here, monkeypatch, sta
         docker_backend.ensure_image(engine, "zookeeper", lambda _: None, time.sleep)
 
 
-def test_an_engine_that_ends_during_a_pull_is_reported_with_a_remedy(here, monkeypatch):
+def test_an_engine_that_ends_during_a_pull_is_reported_with_a_remedy(engine_folder, monkeypatch):
     def end_after_one_chunk(engine):
         engine.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n")
 

@@ -17,8 +17,8 @@ OTHER = AGAIN.led_by("worker-2", "worker-2~b~02")
 PODS = ("worker-1", "worker-2")
 
 
-class Followed(MasterWatcher):
-    """A Leadership that is given epochs by hand. ``told`` records the leaders that it reports."""
+class RecordingMasterWatcher(MasterWatcher):
+    """A master watcher that is given epochs by hand. ``told`` records the leaders that it reports."""
 
     connected = True
 
@@ -32,7 +32,7 @@ class Followed(MasterWatcher):
 
 
 def test_malformed_epoch_is_ignored():
-    followed = Followed()
+    followed = RecordingMasterWatcher()
     for epoch in (NO_EPOCH, FIRST, b"nonsense", OTHER):
         followed.hear(epoch)
     assert followed.told == [None, "worker-1", "worker-2"]
@@ -40,7 +40,7 @@ def test_malformed_epoch_is_ignored():
 
 @pytest.mark.parametrize("data", [b"", None])
 def test_an_epoch_without_data_is_malformed_like_an_empty_one(data, caplog):
-    followed = Followed()
+    followed = RecordingMasterWatcher()
     followed.hear(FIRST)
     followed._seen(data, SimpleNamespace(version=9))
     assert followed.told == ["worker-1"]
@@ -48,14 +48,14 @@ def test_an_epoch_without_data_is_malformed_like_an_empty_one(data, caplog):
 
 
 def test_a_missing_epoch_means_that_there_is_no_leader():
-    followed = Followed()
+    followed = RecordingMasterWatcher()
     followed.hear(FIRST)
     followed._seen(None, None)
     assert followed.told == ["worker-1", None]
 
 
 def test_dead_leader_is_cleared_until_it_leads_a_new_epoch():
-    followed = Followed()
+    followed = RecordingMasterWatcher()
     followed.hear(FIRST)
     followed.mark_exited("worker-2")  # not the leader, so nothing changes
     followed.mark_exited("worker-1")
@@ -66,7 +66,7 @@ def test_dead_leader_is_cleared_until_it_leads_a_new_epoch():
 
 
 def test_leadership_is_settled_when_primary_and_backup_are_alive(expected):
-    followed, seats = Followed(), set()
+    followed, seats = RecordingMasterWatcher(), set()
     followed.seats = lambda: seats
     problems = [followed.election_problem(PODS)]
     followed.hear(FIRST.led_by("worker-1", "worker-1~a~01"))

@@ -23,7 +23,7 @@ HERE = sys.version_info[:2]
 
 
 @pytest.fixture
-def asked(monkeypatch, tmp_path):
+def pip_commands(monkeypatch, tmp_path):
     """Fake pip and the requirements files, and return pip's commands. Environments are really created."""
     commands: list[list[str]] = []
     for name in prepare.LISTS:
@@ -44,20 +44,20 @@ def asked(monkeypatch, tmp_path):
 
 
 @pytest.mark.slow
-def test_package_set_is_installed_once_and_covers_its_subsets(asked, tmp_path):
+def test_package_set_is_installed_once_and_covers_its_subsets(pip_commands, tmp_path):
     venv = tmp_path / "venv"
     assert [prepare.main([str(venv), name]) for name in ("demo", "demo", "all", "demo", "all")] == [0] * 5
-    assert [words[-1] for words in asked] == [prepare.DEMO[-1], "requirements.txt"]
-    assert all("--only-binary=:all:" in words for words in asked)
+    assert [words[-1] for words in pip_commands] == [prepare.DEMO[-1], "requirements.txt"]
+    assert all("--only-binary=:all:" in words for words in pip_commands)
 
     (tmp_path / "requirements.txt").write_text("kazoo==2.12.0\n")
     prepare.main([str(venv), "demo"])
-    assert len(asked) == 3, "another list, however old its file is"
+    assert len(pip_commands) == 3, "another list, however old its file is"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("harm", ["removed", "upgraded"])
-def test_environment_is_recreated_when_its_python_is_gone(asked, tmp_path, capsys, harm):
+def test_environment_is_recreated_when_its_python_is_gone(pip_commands, tmp_path, capsys, harm):
     venv = tmp_path / "venv"
     prepare.main([str(venv), "demo"])
     if harm == "removed":
@@ -71,11 +71,11 @@ def test_environment_is_recreated_when_its_python_is_gone(asked, tmp_path, capsy
     assert prepare.main([str(venv), "demo"]) == 0
     assert "creating it again" in capsys.readouterr().err
     assert prepare.version_of(prepare.python_of(venv)) == HERE
-    assert len(asked) == 2
+    assert len(pip_commands) == 2
 
 
 @pytest.mark.slow
-def test_app_is_importable_in_isolated_mode(asked, tmp_path):
+def test_app_is_importable_in_isolated_mode(pip_commands, tmp_path):
     venv = tmp_path / "venv"
     (tmp_path / "app.py").write_text("print('found')")
     prepare.main([str(venv), "demo"])
@@ -130,7 +130,7 @@ def test_advice_depends_on_pips_error(tmp_path, said, remedy):
 
 
 @pytest.mark.slow
-def test_concurrent_setups_wait_for_the_lock(asked, monkeypatch, tmp_path):
+def test_concurrent_setups_wait_for_the_lock(pip_commands, monkeypatch, tmp_path):
     messages = Queue()
     monkeypatch.setattr(prepare, "say", messages.put)
     with ThreadPoolExecutor() as pool:
@@ -138,11 +138,11 @@ def test_concurrent_setups_wait_for_the_lock(asked, monkeypatch, tmp_path):
             fcntl.flock(others, fcntl.LOCK_EX)
             ours = pool.submit(prepare.main, [str(tmp_path / "venv"), "demo"])
             assert "waiting" in messages.get(timeout=60)
-            assert not asked
+            assert not pip_commands
         assert ours.result() == 0
 
 
-def test_unwritable_environment_is_reported_in_one_line(asked, tmp_path, capsys):
+def test_unwritable_environment_is_reported_in_one_line(pip_commands, tmp_path, capsys):
     (tmp_path / "venv").write_text("a file")
     assert prepare.main([str(tmp_path / "venv"), "demo"]) == 2
     assert len(capsys.readouterr().err.splitlines()) == 1

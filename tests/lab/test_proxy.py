@@ -45,7 +45,7 @@ class EchoServer(socketserver.ThreadingTCPServer):
 
 
 @contextmanager
-def worker(name, port=0):
+def echo_worker(name, port=0):
     """Run an echo server that first sends its name, and yield its port."""
     handler = type("Named", (Echo,), {"name": name.encode()})
     with EchoServer(("127.0.0.1", port), handler) as server:
@@ -59,29 +59,29 @@ def worker(name, port=0):
 
 
 @contextmanager
-def stopped_worker():
+def unresponsive_worker():
     """Yield a port that accepts connections but never answers, like that of a stopped process."""
     with socket.create_server(("127.0.0.1", 0), backlog=64) as listener:
         yield listener.getsockname()[1]
 
 
 @pytest.fixture
-def entrance():
+def forwarder():
     with Forwarder(0) as opened:
         yield opened
 
 
-def call(entrance):
-    return socket.create_connection(("127.0.0.1", entrance.port), timeout=PATIENCE_S)
+def connect_to(forwarder):
+    return socket.create_connection(("127.0.0.1", forwarder.port), timeout=PATIENCE_S)
 
 
-def heard(entrance, length=1):
+def connect_and_read(forwarder, length=1):
     """Connect and return the first bytes received."""
-    with call(entrance) as client:
+    with connect_to(forwarder) as client:
         return client.recv(length)
 
 
-def everything(client):
+def read_until_closed(client):
     """Read from the socket until the peer closes it."""
     pieces = []
     while piece := client.recv(1 << 20):
@@ -89,83 +89,83 @@ def everything(client):
     return b"".join(pieces)
 
 
-def led_to(entrance):
+def target_ports(forwarder):
     """Return the target port of each open connection."""
-    return [connection.target_port for connection in list(entrance._proxy.connections.values())]
+    return [connection.target_port for connection in list(forwarder._proxy.connections.values())]
 
 
-def none_left(entrance):
+def wait_for_no_connections(forwarder):
     """Wait until the forwarder has no open connection."""
-    until(lambda: not led_to(entrance), lambda: led_to(entrance))
+    until(lambda: not target_ports(forwarder), lambda: target_ports(forwarder))
 
 
-def test_all_bytes_arrive_in_both_directions_after_a_half_close(entrance):
+def test_all_bytes_arrive_in_both_directions_after_a_half_close(forwarder):
     payload = os.urandom(1 << 20) * 20
-    with worker("a") as a, call(entrance) as client:
-        entrance.point_to(a)
+    with echo_worker("a") as a, connect_to(forwarder) as client:
+        forwarder.point_to(a)
         with ThreadPoolExecutor(1) as pool:
-            answer = pool.submit(everything, client)
+            answer = pool.submit(read_until_closed, client)
             client.sendall(payload)
             client.shutdown(socket.SHUT_WR)  # and the echo still comes back
             assert answer.result(PATIENCE_S) == b"a" + payload
-    none_left(entrance)
+    wait_for_no_connections(forwarder)
 
 
-def test_master_change_resets_old_connections_after_the_grace_period(entrance):
-    with stopped_worker() as a, worker("b") as b, call(entrance) as client:
-        entrance.point_to(a)
-        until(lambda: led_to(entrance) == [a], lambda: led_to(entrance))
+def test_master_change_resets_old_connections_after_the_grace_period(forwarder):
+    with unresponsive_worker() as a, echo_worker("b") as b, connect_to(forwarder) as client:
+        forwarder.point_to(a)
+        until(lambda: target_ports(forwarder) == [a], lambda: target_ports(forwarder))
         changed = time.monotonic()
-        entrance.point_to(b)
+        forwarder.point_to(b)
         with pytest.raises(ConnectionResetError):
             client.recv(1)
         assert 0.9 <= time.monotonic() - changed < 20
-        assert heard(entrance) == b"b"
-    none_left(entrance)
+        assert connect_and_read(forwarder) == b"b"
+    wait_for_no_connections(forwarder)
 
 
-def test_a_connection_stays_while_its_master_leads(entrance):
-    with worker("a") as a, call(entrance) as client:
-        entrance.point_to(a)
+def test_a_connection_stays_while_its_master_leads(forwarder):
+    with echo_worker("a") as a, connect_to(forwarder) as client:
+        forwarder.point_to(a)
         assert client.recv(1) == b"a"
-        entrance.point_to(None)  # the master is unknown ...
-        entrance.point_to(a)  # ... and it is the same as before
+        forwarder.point_to(None)  # the master is unknown ...
+        forwarder.point_to(a)  # ... and it is the same as before
         time.sleep(tcp_proxy.GRACE_S + 0.3)
         client.sendall(b"still here")
         assert client.recv(100) == b"still here"
 
 
-def test_connection_to_a_dead_master_goes_to_the_next_master(entrance):
-    with nobody_listens() as dead, worker("b") as b:
-        entrance.point_to(dead)
-        timer = threading.Timer(0.5, entrance.point_to, [b])
+def test_connection_to_a_dead_master_goes_to_the_next_master(forwarder):
+    with nobody_listens() as dead, echo_worker("b") as b:
+        forwarder.point_to(dead)
+        timer = threading.Timer(0.5, forwarder.point_to, [b])
         timer.start()
-        assert heard(entrance) == b"b"
+        assert connect_and_read(forwarder) == b"b"
         timer.join()
 
 
-def test_connection_waits_for_a_master_that_listens_late(entrance):
+def test_connection_waits_for_a_master_that_listens_late(forwarder):
     (port,) = free_ports(1)
-    entrance.point_to(port)
+    forwarder.point_to(port)
     with ThreadPoolExecutor(1) as pool, ExitStack() as stack:
-        answer = pool.submit(heard, entrance)
+        answer = pool.submit(connect_and_read, forwarder)
         time.sleep(0.4)
-        stack.enter_context(worker("a", port))
+        stack.enter_context(echo_worker("a", port))
         assert answer.result(PATIENCE_S) == b"a"
 
 
 def test_connection_is_closed_if_no_master_appears(monkeypatch):
     monkeypatch.setattr("lab.master_proxy.WAIT_FOR_MASTER_S", 1.0)
-    with Forwarder(0) as entrance:
+    with Forwarder(0) as forwarder:
         began = time.monotonic()
-        assert heard(entrance) == b""
+        assert connect_and_read(forwarder) == b""
         assert 0.9 <= time.monotonic() - began < 21
-        none_left(entrance)
+        wait_for_no_connections(forwarder)
 
 
-def test_a_reset_by_one_side_reaches_the_other(entrance):
-    with socket.create_server(("127.0.0.1", 0)) as listener, call(entrance) as client:
-        entrance.point_to(listener.getsockname()[1])
+def test_a_reset_by_one_side_reaches_the_other(forwarder):
+    with socket.create_server(("127.0.0.1", 0)) as listener, connect_to(forwarder) as client:
+        forwarder.point_to(listener.getsockname()[1])
         master, _ = listener.accept()
         master.sendall(b"a")
         assert client.recv(1) == b"a"
@@ -173,17 +173,17 @@ def test_a_reset_by_one_side_reaches_the_other(entrance):
         master.close()
         with pytest.raises(ConnectionResetError):
             client.recv(1)
-    none_left(entrance)
+    wait_for_no_connections(forwarder)
 
 
-def test_idle_half_closed_connection_is_dropped(entrance, monkeypatch):
+def test_idle_half_closed_connection_is_dropped(forwarder, monkeypatch):
     monkeypatch.setattr(tcp_proxy, "SILENCE_S", 0.3)
-    with socket.create_server(("127.0.0.1", 0)) as listener, call(entrance) as client:
-        entrance.point_to(listener.getsockname()[1])
+    with socket.create_server(("127.0.0.1", 0)) as listener, connect_to(forwarder) as client:
+        forwarder.point_to(listener.getsockname()[1])
         master, _ = listener.accept()
         master.close()
         assert client.recv(1) == b""  # the master has hung up; the client doesn't
-        none_left(entrance)
+        wait_for_no_connections(forwarder)
 
 
 LOOPBACKS = [(socket.AF_INET, "127.0.0.1"), (socket.AF_INET6, "::1")]
@@ -195,7 +195,7 @@ def test_port_taken_on_either_loopback_is_skipped(family, address):
         taken = socket.create_server((address, 0), family=family)
     except OSError as exc:
         pytest.skip(f"no {address} here: {exc}")
-    with taken, worker("a") as a:
+    with taken, echo_worker("a") as a:
         wanted = taken.getsockname()[1]
         with Forwarder(wanted) as opened:
             assert wanted < opened.port <= wanted + PORTS_TRIED
@@ -217,31 +217,31 @@ def test_no_free_port_raises_and_leaves_no_thread(monkeypatch):
 
 
 @pytest.mark.slow
-def test_thousands_of_connections_leave_no_thread_and_no_socket(entrance):
+def test_thousands_of_connections_leave_no_thread_and_no_socket(forwarder):
     def short(number):
-        with call(entrance) as client:
+        with connect_to(forwarder) as client:
             if number % 3 == 0:
                 client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, tcp_proxy.RESET)
             if number % 3 != 1:  # else it hangs up without having listened
                 assert client.recv(1) == b"a"
 
-    with worker("a") as a:
-        entrance.point_to(a)
+    with echo_worker("a") as a:
+        forwarder.point_to(a)
         threads, files = threading.active_count(), descriptors()
         with ThreadPoolExecutor(8) as pool:
             assert len(list(pool.map(short, range(2_000)))) == 2_000
-        none_left(entrance)
+        wait_for_no_connections(forwarder)
         until(lambda: threading.active_count() <= threads, threading.enumerate)
         until(lambda: descriptors() <= files, descriptors)
 
 
 def test_closing_the_forwarder_resets_open_connections():
     threads, files = threading.active_count(), descriptors()
-    with stopped_worker() as a, ExitStack() as clients:
+    with unresponsive_worker() as a, ExitStack() as clients:
         with Forwarder(0) as opened:
             opened.point_to(a)
-            calls = [clients.enter_context(call(opened)) for _ in range(20)]
-            until(lambda: len(led_to(opened)) == 20, lambda: led_to(opened))
+            calls = [clients.enter_context(connect_to(opened)) for _ in range(20)]
+            until(lambda: len(target_ports(opened)) == 20, lambda: target_ports(opened))
         for client in calls:
             with pytest.raises(ConnectionResetError):
                 client.recv(1)
@@ -254,43 +254,43 @@ def test_closing_the_forwarder_closes_sockets_being_accepted():
     for _ in range(100):
         with ExitStack() as clients, Forwarder(0) as opened:
             for _ in range(5):
-                clients.enter_context(call(opened))
+                clients.enter_context(connect_to(opened))
     gc.collect()
 
 
 @pytest.fixture
-def relays():
+def peer_proxies():
     with closing(PeerProxies()) as opened:
         yield opened
 
 
-def test_a_cut_route_carries_nothing_and_delivers_after_healing(relays):
-    with worker("b") as b:
-        route = relays.between(1, 2, b)
+def test_a_cut_route_carries_nothing_and_delivers_after_healing(peer_proxies):
+    with echo_worker("b") as b:
+        route = peer_proxies.between(1, 2, b)
         with socket.create_connection(("127.0.0.1", route.port), timeout=PATIENCE_S) as client:
             assert client.recv(1) == b"b"
-            relays.cut(2)
+            peer_proxies.cut(2)
             client.sendall(b"late")
             with socket.create_connection(("127.0.0.1", route.port), timeout=PATIENCE_S) as another:
                 for end in (client, another):
                     end.settimeout(0.3)
                     with pytest.raises(TimeoutError):
                         end.recv(1)
-                relays.heal(2)
+                peer_proxies.heal(2)
                 client.settimeout(PATIENCE_S)
                 another.settimeout(PATIENCE_S)
                 assert client.recv(4) == b"late"
                 assert another.recv(1) == b"", "it never came to be: the caller tries again"
 
 
-def test_relay_rewrites_the_greeting_to_the_return_route(relays):
-    with worker("") as b:
-        there, back = relays.between(1, 2, b), relays.between(2, 1, b)
+def test_relay_rewrites_the_greeting_to_the_return_route(peer_proxies):
+    with echo_worker("") as b:
+        there, back = peer_proxies.between(1, 2, b), peer_proxies.between(2, 1, b)
         there.way_back = back
         with socket.create_connection(("127.0.0.1", there.port), timeout=PATIENCE_S) as caller:
             own = b"127.0.0.1:3888"
             caller.sendall(GREETING.pack(-65536, 1, len(own)) + own + b"more")
             caller.shutdown(socket.SHUT_WR)
-            heard = everything(caller)
+            heard = read_until_closed(caller)
     address = f"127.0.0.1:{back.port}".encode()
     assert heard == GREETING.pack(-65536, 1, len(address)) + address + b"more"

@@ -16,7 +16,7 @@ NAMED_HUB = {**HUB, "JUPYTERHUB_PUBLIC_URL": "https://Hub.example.org:8443/user/
 
 
 @pytest.fixture
-def known(monkeypatch, tmp_path):
+def allowed_hosts_for(monkeypatch, tmp_path):
     """Return a function that gives the host names of a lab worker started with an environment."""
     monkeypatch.setattr(settings, "_writable_folder", lambda name, text: Path(text))
     monkeypatch.setattr(public_urls, "_CHROMEBOOK", tmp_path / "milestone")
@@ -37,30 +37,30 @@ def known(monkeypatch, tmp_path):
         (NAMED_HUB, "https://Hub.example.org:8443/user/jane/proxy/8080/"),
     ],
 )
-def test_a_forwarded_url_from_the_environment_is_shown_and_trusted(known, environ, url):
+def test_a_forwarded_url_from_the_environment_is_shown_and_trusted(allowed_hosts_for, environ, url):
     assert any(url in line for line in public_urls.access_instructions(8080, environ))
     scheme, _, host = url.lower().split("/")[:3]
-    assert known(environ).is_known_host(host)
-    assert known(environ).is_trusted_origin(f"{scheme}//{host}", None, "localhost:8080"), (
+    assert allowed_hosts_for(environ).is_known_host(host)
+    assert allowed_hosts_for(environ).is_trusted_origin(f"{scheme}//{host}", None, "localhost:8080"), (
         "the proxy may put another Host in"
     )
     for stranger in (f"x.{host}", f"{host}.evil.example", "octo-cat-7-9999.app.github.dev", "app.github.dev"):
-        assert not known(environ).is_known_host(stranger)
+        assert not allowed_hosts_for(environ).is_known_host(stranger)
 
 
-def test_a_hub_without_a_public_url_is_not_guessed(known):
+def test_a_hub_without_a_public_url_is_not_guessed(allowed_hosts_for):
     directions = public_urls.access_instructions(8080, HUB)
 
     assert "/user/jane/proxy/8080/" in directions[0]
     assert "ALLOWED_HOSTS" in directions[1]
-    assert known(HUB).known == known({}).known
-    assert known({**HUB, "ALLOWED_HOSTS": "hub.example.org"}).is_known_host("hub.example.org")
+    assert allowed_hosts_for(HUB).known == allowed_hosts_for({}).known
+    assert allowed_hosts_for({**HUB, "ALLOWED_HOSTS": "hub.example.org"}).is_known_host("hub.example.org")
 
 
-def test_the_chromebook_host_name_is_known_only_on_a_chromebook(known, tmp_path):
-    assert not known({}).is_known_host("penguin.linux.test:8080")
+def test_the_chromebook_host_name_is_known_only_on_a_chromebook(allowed_hosts_for, tmp_path):
+    assert not allowed_hosts_for({}).is_known_host("penguin.linux.test:8080")
     (tmp_path / "milestone").touch()
-    assert known(CODESPACE).is_known_host("penguin.linux.test:8080")
+    assert allowed_hosts_for(CODESPACE).is_known_host("penguin.linux.test:8080")
 
 
 WSL2 = "5.15.153.1-microsoft-standard-WSL2"

@@ -19,7 +19,7 @@ from lab.interrupts import Interrupts
 from lab.workers import Workers, WorkersError
 from lab.zookeeper.ensemble import free_ports
 from tests.conftest import laboratory, nobody_listens, until
-from tests.lab.supervisor import NEW_MASTER_S, RUN_S, Running, alive, answer, supervisor
+from tests.lab.supervisor import NEW_MASTER_S, RUN_S, RunningLab, alive, get_with_retries, supervisor
 from tests.prerequisites import require_zookeeper
 
 SMALL = ("--workers", "3", "--servers", "1", "--port", "0")
@@ -32,13 +32,13 @@ def cluster():
     """Start one `lab up` that the tests share. It restarts workers that are killed."""
     require_zookeeper()
     with supervisor() as opened:
-        running = Running(opened.start("up", *SMALL, "--restart", "--json"))
+        running = RunningLab(opened.start("up", *SMALL, "--restart", "--json"))
         yield running
         assert running.end() == 0
 
 
 @pytest.fixture(scope="module")
-def elsewhere():
+def external_zookeeper():
     """Yield the address of a ZooKeeper server that outlives each `lab up` that uses it."""
     with laboratory(1) as started:
         yield started.hosts
@@ -131,7 +131,7 @@ def test_clients_of_a_stopped_master_are_cut_off_and_find_the_next_one(cluster):
 @pytest.mark.slow
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
 def test_signal_stops_everything_and_leaves_nothing_behind(lab, signum):
-    running = Running(lab.start("up", *TWO, "--json"))
+    running = RunningLab(lab.start("up", *TWO, "--json"))
     assert all(alive(pid) for pid in running.pids)
     assert running.end(signum) == 0
     assert not any(alive(pid) for pid in running.pids)
@@ -140,8 +140,8 @@ def test_signal_stops_everything_and_leaves_nothing_behind(lab, signum):
 
 
 @pytest.mark.slow
-def test_interrupt_during_worker_startup_leaves_nothing_behind(lab, elsewhere):
-    process = lab.start("up", *SMALL, ZK_HOSTS=elsewhere)
+def test_interrupt_during_worker_startup_leaves_nothing_behind(lab, external_zookeeper):
+    process = lab.start("up", *SMALL, ZK_HOSTS=external_zookeeper)
     until(lambda: bool(list(lab.directory.glob("*/worker-3.log"))), lab.leftovers)
     for _ in range(3):  # an impatient user
         process.send_signal(signal.SIGINT)
@@ -153,20 +153,20 @@ def test_interrupt_during_worker_startup_leaves_nothing_behind(lab, elsewhere):
 
 
 @pytest.mark.slow
-def test_workers_die_with_a_killed_lab_and_a_new_lab_starts(lab, elsewhere):
-    running = Running(lab.start("up", *TWO, "--json", ZK_HOSTS=elsewhere))
+def test_workers_die_with_a_killed_lab_and_a_new_lab_starts(lab, external_zookeeper):
+    running = RunningLab(lab.start("up", *TWO, "--json", ZK_HOSTS=external_zookeeper))
     assert (running.announced["servers"], running.announced["control"]) == ([], None)
     running.end(signal.SIGKILL)
     until(lambda: not any(alive(pid) for pid in running.pids), lambda: running.pids)
     until(lambda: lab.leftovers() == [], lab.leftovers)
-    again = Running(lab.start("up", *ONE, "--json", ZK_HOSTS=elsewhere))
-    assert answer(f"{again.url}/readyz").status_code == 200
+    again = RunningLab(lab.start("up", *ONE, "--json", ZK_HOSTS=external_zookeeper))
+    assert get_with_retries(f"{again.url}/readyz").status_code == 200
     assert again.end() == 0
 
 
 @pytest.mark.slow
-def test_one_of_two_simultaneous_labs_exits(lab, elsewhere):
-    both = [lab.start("up", *TWO, ZK_HOSTS=elsewhere) for _ in range(2)]
+def test_one_of_two_simultaneous_labs_exits(lab, external_zookeeper):
+    both = [lab.start("up", *TWO, ZK_HOSTS=external_zookeeper) for _ in range(2)]
     until(
         lambda: any(process.poll() == 3 and "unset ZK_HOSTS" in process.stderr.read() for process in both),
         lab.leftovers,
@@ -174,8 +174,8 @@ def test_one_of_two_simultaneous_labs_exits(lab, elsewhere):
 
 
 @pytest.mark.slow
-def test_dead_worker_stays_down_without_restart(lab, elsewhere):
-    running = Running(lab.start("up", *TWO, "--json", ZK_HOSTS=elsewhere))
+def test_dead_worker_stays_down_without_restart(lab, external_zookeeper):
+    running = RunningLab(lab.start("up", *TWO, "--json", ZK_HOSTS=external_zookeeper))
     os.kill(running.pids[0], signal.SIGKILL)
     running.until_said(f"worker-1 (pid {running.pids[0]}) was killed by SIGKILL")
     time.sleep(workers.RESTART_AFTER_S + 0.5)
@@ -185,11 +185,11 @@ def test_dead_worker_stays_down_without_restart(lab, elsewhere):
 
 
 @pytest.mark.slow
-def test_taken_port_is_skipped_and_reported(lab, elsewhere):
+def test_taken_port_is_skipped_and_reported(lab, external_zookeeper):
     with socket.create_server(("127.0.0.1", free_ports(1)[0])) as taken:
         wanted = taken.getsockname()[1]
-        running = Running(
-            lab.start("up", "--workers", "1", "--port", str(wanted), "--json", ZK_HOSTS=elsewhere)
+        running = RunningLab(
+            lab.start("up", "--workers", "1", "--port", str(wanted), "--json", ZK_HOSTS=external_zookeeper)
         )
         port = int(running.url.rpartition(":")[2])
         assert port > wanted
@@ -199,9 +199,9 @@ def test_taken_port_is_skipped_and_reported(lab, elsewhere):
 
 
 @pytest.mark.slow
-def test_plain_output_shows_the_url_and_how_to_kill_the_master(lab, elsewhere):
+def test_plain_output_shows_the_url_and_how_to_kill_the_master(lab, external_zookeeper):
     (port,) = free_ports(1)
-    process = lab.start("up", *SMALL, "--port", str(port), ZK_HOSTS=elsewhere)
+    process = lab.start("up", *SMALL, "--port", str(port), ZK_HOSTS=external_zookeeper)
     lines = []
     for line in process.stdout:
         lines.append(line)
@@ -226,8 +226,8 @@ FAILS = r"worker-\d \(pid \d+\) .*status 2.*SESSION_TIMEOUT_S.*never"
     ("options", "restarts", "why"),
     [(SMALL, 0, FAILS), ((*ONE, "--restart"), 5, ".*after 5 restarts in 60 s")],
 )
-def test_worker_startup_failure_is_reported_with_status_3(lab, elsewhere, options, restarts, why):
-    status, output, errors = lab.run("up", *options, ZK_HOSTS=elsewhere, SESSION_TIMEOUT_S="never")
+def test_worker_startup_failure_is_reported_with_status_3(lab, external_zookeeper, options, restarts, why):
+    status, output, errors = lab.run("up", *options, ZK_HOSTS=external_zookeeper, SESSION_TIMEOUT_S="never")
     assert (status, output) == (3, "")
     assert re.match(f"lab: .*{why}", errors.splitlines()[-1])
     assert errors.count("was restarted") == restarts
@@ -284,7 +284,7 @@ def test_min_nodes_is_chosen_from_the_number_of_workers(monkeypatch, count, need
 def test_a_larger_lab_needs_only_three_workers_for_an_upload():
     require_zookeeper()
     with supervisor() as opened:
-        running = Running(opened.start("up", *SMALL, "--workers", "4", "--json"))
+        running = RunningLab(opened.start("up", *SMALL, "--workers", "4", "--json"))
         environ = Path(f"/proc/{running.announced['workers'][0]['pid']}/environ").read_bytes()
         running.end()
     assert b"MIN_NODES=3" in environ.split(b"\0")

@@ -12,7 +12,7 @@ from proof.mutation.runner import run_mutant
 from tests.commands import python, surroundings
 from tests.conftest import ROOT
 from tests.docs.pages import blocks
-from tests.lab.supervisor import Running, supervisor
+from tests.lab.supervisor import RunningLab, supervisor
 
 WEEK = ROOT / "docs" / "examples" / "commit"
 # The mutant "guesses" has its own test, with the mutation command.
@@ -106,7 +106,7 @@ def test_naive_commit_loses_money_and_two_phase_commit_holds_but_blocks():
 def test_a_lesson_step_in_the_web_ui_runs_the_commit_demo(browser):
     with supervisor() as lab:
         server = ("--servers", "1", "--backend", "java" if java_install.find() else "auto")
-        running = Running(lab.start("up", "--week", "commit", *server, "--json", "--port", "0"))
+        running = RunningLab(lab.start("up", "--week", "commit", *server, "--json", "--port", "0"))
         page = browser.new_page()
         page.set_default_timeout(120_000)
         page.goto(running.url)

@@ -45,36 +45,36 @@ os._exit(0)
 
 
 @pytest.fixture(scope="module")
-def found():
+def process_report():
     process = python("-c", PROGRAM, timeout=120)
     assert process.returncode == 0, process.stderr
     return json.loads(process.stdout)
 
 
-def test_the_pause_of_a_kazoo_retry_follows_the_virtual_clock(found):
-    assert found["retry_s"] == 3
+def test_the_pause_of_a_kazoo_retry_follows_the_virtual_clock(process_report):
+    assert process_report["retry_s"] == 3
 
 
-def test_datetime_follows_the_virtual_clock(found):
-    assert found["seconds"] == 32
+def test_datetime_follows_the_virtual_clock(process_report):
+    assert process_report["seconds"] == 32
 
 
-def test_a_lease_runs_out_in_virtual_time(found):
-    assert found["leases"] == [True, True]
+def test_a_lease_runs_out_in_virtual_time(process_report):
+    assert process_report["leases"] == [True, True]
 
 
-def test_no_watch_fires_until_time_sleep_has_ended(found):
-    assert found["events"] == [0, 1]
+def test_no_watch_fires_until_time_sleep_has_ended(process_report):
+    assert process_report["events"] == [0, 1]
 
 
-def test_a_session_expires_during_a_long_time_sleep(found):
-    assert not found["alive"]
+def test_a_session_expires_during_a_long_time_sleep(process_report):
+    assert not process_report["alive"]
 
 
-def test_a_c_extension_loads_with_the_built_in_datetime(found):
+def test_a_c_extension_loads_with_the_built_in_datetime(process_report):
     """An extension of pandas derives from that class, and crashes if it is a class written in Python."""
-    assert set(found["metaclasses"]) == {"type"}
+    assert set(process_report["metaclasses"]) == {"type"}
 
 
-def test_datetime_follows_the_virtual_clock_after_an_extension_has_loaded(found):
-    assert found["clock_error_s"] == 0
+def test_datetime_follows_the_virtual_clock_after_an_extension_has_loaded(process_report):
+    assert process_report["clock_error_s"] == 0

@@ -100,7 +100,7 @@ def simulated():
 
 
 @pytest.fixture
-def same(ensemble, place, simulated):
+def run_on_both(ensemble, place, simulated):
     """Return a function that runs a program on both ensembles, asserts equal results and returns them."""
     owner, roots = place.client(), itertools.count(1)
     owner.add_auth("digest", "owner:made-up")
@@ -130,18 +130,18 @@ def same(ensemble, place, simulated):
     return play
 
 
-def test_random_programs_give_the_same_results(same):
+def test_random_programs_give_the_same_results(run_on_both):
     @settings(
         max_examples=PROGRAMS, derandomize=True, suppress_health_check=list(HealthCheck), print_blob=False
     )
     @given(st.lists(_steps, min_size=5, max_size=MOST_STEPS))
     def compare(program):
-        same(*program)
+        run_on_both(*program)
 
     compare()
 
 
-def test_random_programs_with_logins_and_access_lists_give_the_same_results(same):
+def test_random_programs_with_logins_and_access_lists_give_the_same_results(run_on_both):
     @settings(
         max_examples=PROGRAMS // 2,
         derandomize=True,
@@ -150,7 +150,7 @@ def test_random_programs_with_logins_and_access_lists_give_the_same_results(same
     )
     @given(_access, st.lists(_protected_steps, min_size=8, max_size=MOST_STEPS))
     def compare(access, program):
-        same(step("login", user="ada"), step("create", "/a", acl=access), *program)
+        run_on_both(step("login", user="ada"), step("create", "/a", acl=access), *program)
 
     compare()
 
@@ -160,18 +160,18 @@ def step(do, path="/", by=0, **more):
     return {"by": by, "do": do, "path": path, **more}
 
 
-def answers(told):
+def step_results(told):
     """Return each step's result without its watch events."""
     return [answer for answer, _ in told]
 
 
-def fired(told, who):
+def watch_events(told, who):
     """Return one participant's watch events, each with the number of the step that set the watch."""
     return [event for _, heard in told for event in heard.get(str(who), [])]
 
 
-def test_delete_checks_existence_then_version_then_children(same):
-    results = same(
+def test_delete_checks_existence_then_version_then_children(run_on_both):
+    results = run_on_both(
         step("delete", "/a", version=7),
         step("create", "/a/b", makepath=True),
         step("delete", "/a", version=7),
@@ -179,22 +179,22 @@ def test_delete_checks_existence_then_version_then_children(same):
         step("delete", "/a/b", version=0),
         step("delete", "/a", version=0),
     )
-    assert answers(results) == ["NoNodeError", "/a/b", "BadVersionError", "NotEmptyError", True, True]
+    assert step_results(results) == ["NoNodeError", "/a/b", "BadVersionError", "NotEmptyError", True, True]
 
 
-def test_an_ephemeral_node_has_no_children(same):
-    results = same(
+def test_an_ephemeral_node_has_no_children(run_on_both):
+    results = run_on_both(
         step("create", "/a", ephemeral=True),
         step("create", "/a/b", by=1),
         step("create", "/a/s-", by=1, sequence=True),
         step("create", "/a/b/c"),
     )
     refused = "NoChildrenForEphemeralsError"
-    assert answers(results)[1:] == [refused, refused, "NoNodeError"]
+    assert step_results(results)[1:] == [refused, refused, "NoNodeError"]
 
 
-def test_sequence_numbers_count_every_child_ever_created(same):
-    results = same(
+def test_sequence_numbers_count_every_child_ever_created(run_on_both):
+    results = run_on_both(
         step("create", "/a/x", makepath=True),
         step("create", "/a/s-", sequence=True),
         step("delete", "/a/s-0000000001"),
@@ -205,20 +205,22 @@ def test_sequence_numbers_count_every_child_ever_created(same):
         step("get", "/a"),
     )
     failed = ["RolledBackError", "BadVersionError"]
-    assert answers(results)[4:7] == ["/a/s-0000000002", failed, "/a/s-0000000003"]
+    assert step_results(results)[4:7] == ["/a/s-0000000002", failed, "/a/s-0000000003"]
 
 
 @pytest.mark.parametrize("look", ["exists", "get"])
-def test_only_exists_leaves_a_watch_on_a_missing_node(same, look):
+def test_only_exists_leaves_a_watch_on_a_missing_node(run_on_both, look):
     alone = [step(look, "/a", watch=True), step("create", "/a", by=1), step("set", "/a", by=1, data="x")]
     beside = [alone[0], step("exists", "/a", watch=True), *alone[1:]]
     created = ["CREATED", "/a"]
-    assert fired(same(*alone), 0) == ([[*created, 0]] if look == "exists" else [])
-    assert fired(same(*beside), 0) == [[*created, number] for number in ([0, 1] if look == "exists" else [1])]
+    assert watch_events(run_on_both(*alone), 0) == ([[*created, 0]] if look == "exists" else [])
+    assert watch_events(run_on_both(*beside), 0) == [
+        [*created, number] for number in ([0, 1] if look == "exists" else [1])
+    ]
 
 
-def test_deletion_fires_each_watch_once(same):
-    results = same(
+def test_deletion_fires_each_watch_once(run_on_both):
+    results = run_on_both(
         step("create", "/a"),
         step("get", "/a", by=1, watch=True),
         step("exists", "/a", by=1, watch=True),
@@ -227,13 +229,13 @@ def test_deletion_fires_each_watch_once(same):
         step("delete", "/a"),
         step("create", "/a"),
     )
-    assert sorted(fired(results, 1)) == [
+    assert sorted(watch_events(results, 1)) == [
         ["CHILD", "/", 4], ["DELETED", "/a", 1], ["DELETED", "/a", 2], ["DELETED", "/a", 3],
     ]  # fmt: skip
 
 
 @pytest.mark.parametrize("failing", range(4))
-def test_failed_transaction_reports_the_cause_and_changes_nothing(same, failing):
+def test_failed_transaction_reports_the_cause_and_changes_nothing(run_on_both, failing):
     parts = [
         step("create", "/b", ephemeral=True),
         step("set_data", "/a", data="y"),
@@ -242,7 +244,7 @@ def test_failed_transaction_reports_the_cause_and_changes_nothing(same, failing)
     ]
     parts[failing] = step("delete", "/nowhere")
     watching = [step("get", "/a", by=1, watch=True), step("get_children", "/", by=1, watch=True)]
-    results = same(
+    results = run_on_both(
         step("create", "/a"),
         *watching,
         step("transaction", parts=parts),
@@ -250,13 +252,13 @@ def test_failed_transaction_reports_the_cause_and_changes_nothing(same, failing)
         # The failed transaction uses up a zxid, but no znode shows it.
         step("set", "/a", data="z"),
     )
-    assert answers(results)[3] == [
+    assert step_results(results)[3] == [
         *["RolledBackError"] * failing, "NoNodeError", *["RuntimeInconsistency"] * (3 - failing)
     ]  # fmt: skip
-    assert fired(results, 1) == [["CHANGED", "/a", 1]]
+    assert watch_events(results, 1) == [["CHANGED", "/a", 1]]
 
 
-def test_a_transaction_sees_its_own_changes(same):
+def test_a_transaction_sees_its_own_changes(run_on_both):
     parts = [
         step("create", "/a", data="x"),
         step("create", "/a/s-", sequence=True),
@@ -265,17 +267,17 @@ def test_a_transaction_sees_its_own_changes(same):
         step("check", "/a", version=1),
         step("delete", "/a", version=1),
     ]
-    results = same(
+    results = run_on_both(
         step("get_children", "/", by=1, watch=True),
         step("exists", "/a", by=1, watch=True),
         step("transaction", parts=parts),
         step("get", "/", by=1),
     )
-    assert answers(results)[2][0:3] == ["/a", "/a/s-0000000000", True]
+    assert step_results(results)[2][0:3] == ["/a", "/a/s-0000000000", True]
 
 
-def test_closing_a_session_deletes_its_ephemerals_and_fires_watches(same):
-    results = same(
+def test_closing_a_session_deletes_its_ephemerals_and_fires_watches(run_on_both):
+    results = run_on_both(
         step("create", "/a"),
         step("create", "/a/b", by=1, ephemeral=True),
         step("create", "/a/s-", by=1, ephemeral=True, sequence=True),
@@ -286,11 +288,11 @@ def test_closing_a_session_deletes_its_ephemerals_and_fires_watches(same):
         step("create", "/a/b", by=1, ephemeral=True),
         step("get", "/a/b"),
     )
-    assert sorted(fired(results, 0)) == [["CHILD", "/a", 4], ["DELETED", "/a/b", 3]]
+    assert sorted(watch_events(results, 0)) == [["CHILD", "/a", 4], ["DELETED", "/a/b", 3]]
 
 
-def test_invalid_operations_fail_with_the_same_errors(same):
-    same(
+def test_invalid_operations_fail_with_the_same_errors(run_on_both):
+    run_on_both(
         step("set", "/", data="x", version=5),
         step("set", "/", data="x"),
         step("get", "/"),
@@ -304,25 +306,27 @@ def test_invalid_operations_fail_with_the_same_errors(same):
     )
 
 
-def test_a_znode_keeps_none_apart_from_empty_data(same):
-    results = same(
+def test_a_znode_keeps_none_apart_from_empty_data(run_on_both):
+    results = run_on_both(
         step("create", "/a", data=None), step("get", "/a"), step("set", "/a", data=""), step("get", "/a")
     )
-    assert [answers(results)[index][0] for index in (1, 3)] == [None, ""]
+    assert [step_results(results)[index][0] for index in (1, 3)] == [None, ""]
 
 
-def test_a_name_with_a_control_character_or_an_emoji_is_refused(same):
-    results = same(step("create", "/a\nb"), step("create", "/\N{GRINNING FACE}"), step("create", "/größe"))
-    assert answers(results) == ["BadArgumentsError", "BadArgumentsError", "/größe"]
+def test_a_name_with_a_control_character_or_an_emoji_is_refused(run_on_both):
+    results = run_on_both(
+        step("create", "/a\nb"), step("create", "/\N{GRINNING FACE}"), step("create", "/größe")
+    )
+    assert step_results(results) == ["BadArgumentsError", "BadArgumentsError", "/größe"]
 
 
-def test_an_access_list_is_enforced(same):
-    results = same(
+def test_an_access_list_is_enforced(run_on_both):
+    results = run_on_both(
         step("login", user="ada"),
         step("create", "/a", acl=[_OWNER, ["auth", 31], ["anyone", 1]]),
         step("set", "/a", data="x", by=1),
         step("get_acls", "/a", by=1),
         step("delete", "/a"),
     )
-    assert answers(results)[2] == "NoAuthError"
-    assert [31, "digest", "ada:x"] in answers(results)[3][0]
+    assert step_results(results)[2] == "NoAuthError"
+    assert [31, "digest", "ada:x"] in step_results(results)[3][0]

@@ -9,13 +9,13 @@ from app.os_support import IS_POSIX
 from tests.app.worker.conftest import as_file, is_equalized, noise
 from tests.client import Client
 from tests.conftest import ROOT
-from tests.lab.supervisor import RUN_S, Running, supervisor
+from tests.lab.supervisor import RUN_S, RunningLab, supervisor
 
 PAGE = "0123abcd"
 WITHOUT_POSIX = {"PYTHONPATH": os.pathsep.join(map(str, (ROOT / "tests/app/demo/as_on_windows", ROOT)))}
 
 
-class Class(Client):
+class LabClient(Client):
     """A user of the page at the given URL."""
 
     def __init__(self, url):
@@ -40,9 +40,9 @@ class Class(Client):
 def test_a_job_outlives_its_master_without_any_server(asked, environment, why):
     picture = noise(900, 700)
     with supervisor() as lab:
-        running = Running(lab.start("up", *asked, "--json", "--port", "0", **environment))
+        running = RunningLab(lab.start("up", *asked, "--json", "--port", "0", **environment))
         assert why in running.until_said(why)
-        user = Class(running.url)
+        user = LabClient(running.url)
         former = user.roles()["master"]
 
         job_id = user.stored(as_file(picture))

@@ -31,7 +31,7 @@ def test(zookeeper, name):
 HANG = re.compile("the test has not ended|listener waits for its own client|stops all green threads")
 
 
-def ending(failure):
+def outcome_of(failure):
     if failure is None:
         return "ok"
     error = re.search(r"^E +(.*)", failure, re.M)
@@ -39,17 +39,17 @@ def ending(failure):
     return "hangs" if HANG.search(message) else message.partition(":")[0]
 
 
-def endings_under_the_fixture(tmp_path_factory, *options, **variables):
+def outcomes_under_the_fixture(tmp_path_factory, *options, **variables):
     folder = new_folder(tmp_path_factory.mktemp("threads"))
     shutil.copy(threaded_programs.__file__, folder)
     (folder / "test_programs.py").write_text(TEST_FILE)
     failures = run_pytest(folder, "test_programs.py", *options, **variables)
-    return {name: ending(failures[f"test[{name}]"]) for name in ENDINGS}
+    return {name: outcome_of(failures[f"test[{name}]"]) for name in ENDINGS}
 
 
 @pytest.fixture(scope="module")
 def on_simulated(tmp_path_factory):
-    return endings_under_the_fixture(tmp_path_factory, "--zookeeper", "simulated")
+    return outcomes_under_the_fixture(tmp_path_factory, "--zookeeper", "simulated")
 
 
 @pytest.fixture(scope="module")
@@ -61,11 +61,11 @@ def hosts(pytestconfig):
 
 @pytest.fixture(scope="module")
 def on_real(tmp_path_factory, hosts):
-    return endings_under_the_fixture(tmp_path_factory, ZK_HOSTS=hosts)
+    return outcomes_under_the_fixture(tmp_path_factory, ZK_HOSTS=hosts)
 
 
 @pytest.fixture(scope="module")
-def plain(hosts):
+def without_fixture(hosts):
     root = f"/plain-{uuid.uuid4().hex}"
     server = hosts.split(",")[0]  # on one server, every client sees the roots at once
     with zk.session(server, session_timeout_s=30, deadline_s=30) as owner:
@@ -78,8 +78,8 @@ def plain(hosts):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ENDINGS)
-def test_a_program_ends_as_expected_without_the_fixture(plain, name):
-    assert plain[name] == ENDINGS[name]
+def test_a_program_ends_as_expected_without_the_fixture(without_fixture, name):
+    assert without_fixture[name] == ENDINGS[name]
 
 
 @pytest.mark.slow
