@@ -13,7 +13,7 @@ from browser.shims import greenlet as ours
 GREENLETS, STEPS = 4, 60
 
 
-class Stacks:
+class ThreadStacks:
     """A thread-based stand-in for the stack switching of ready.js. One thread runs while the others wait."""
 
     def __init__(self):
@@ -38,11 +38,11 @@ class Stacks:
 @pytest.fixture
 def on_threads(monkeypatch):
     """Make the tab's greenlet switch between threads instead of the browser's stacks."""
-    stacks = Stacks()
+    stacks = ThreadStacks()
     monkeypatch.setattr(ours, "select", SimpleNamespace(poll=lambda: SimpleNamespace(poll=stacks.change)))
 
 
-class Play:
+class RandomProgram:
     """A random program in which greenlets switch, throw, return and raise as the seed determines.
 
     ``seen`` records what each greenlet observed.
@@ -51,9 +51,11 @@ class Play:
     def __init__(self, package, seed):
         self.package, self.choose = package, random.Random(seed)
         self.steps, self.seen = iter(range(STEPS)), []
-        self.cast = [package.getcurrent()]
+        self.greenlets = [package.getcurrent()]
         for me in range(1, GREENLETS + 1):
-            self.cast.append(package.greenlet(partial(self.begin, me), self.choose.choice(self.cast)))
+            self.greenlets.append(
+                package.greenlet(partial(self.begin, me), self.choose.choice(self.greenlets))
+            )
         for _ in range(STEPS):
             self.act(0)
 
@@ -64,9 +66,9 @@ class Play:
     def act(self, me):
         try:
             for step in self.steps:
-                received = self.switch(me, step, self.choose.choice(self.cast), self.choose.random())
+                received = self.switch(me, step, self.choose.choice(self.greenlets), self.choose.random())
                 self.seen.append(
-                    (me, step, repr(received), [(bool(member), member.dead) for member in self.cast])
+                    (me, step, repr(received), [(bool(member), member.dead) for member in self.greenlets])
                 )
         except (KeyError, ValueError, self.package.GreenletExit) as error:
             self.seen.append((me, repr(error)))
@@ -84,4 +86,4 @@ class Play:
 
 @pytest.mark.parametrize("seed", range(60))
 def test_tab_greenlet_behaves_like_the_real_greenlet(seed, on_threads):
-    assert Play(ours, seed).seen == Play(real, seed).seen
+    assert RandomProgram(ours, seed).seen == RandomProgram(real, seed).seen

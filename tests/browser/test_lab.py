@@ -33,7 +33,7 @@ CLOCK_STANDS_STILL = """() => {
 WRONG_ANSWER = [len(answer) for answer in LESSON[0]["answers"]].index(2)
 
 
-class Framed(Tab):
+class FramedTab(Tab):
     """The page of ``make lab`` inside the frame of the laboratory page."""
 
     def __init__(self, tab):
@@ -67,7 +67,7 @@ def first_visit(opener, site):
         tab.evaluate(RECORD_STATUS)
         wait_until(tab, lambda: held)
         held[0].continue_()
-        lab = Framed(tab)
+        lab = FramedTab(tab)
         lab.page.locator("#lesson-open").wait_for()
         feedback = lab.page.text_content("#feedback")
         panels = lab.page.locator("#bench > section:visible").evaluate_all("all => all.map(({id}) => id)")
@@ -84,7 +84,7 @@ def tab(first_visit):
 def lab(tab):
     """The laboratory, which runs at four times the normal speed during the test and is paused afterwards."""
     tab.locator("#paces button", has_text="4").click()
-    yield Framed(tab)
+    yield FramedTab(tab)
     tab.locator("#paces button", has_text="Pause").click()
 
 
@@ -149,7 +149,7 @@ def test_the_lab_goes_back_to_the_moment_of_a_violation(lab, tab):
     tab.locator("#paused").wait_for()
 
     assert "after the naive version's violation" in tab.locator("#pause-reason").text_content()
-    assert Framed(tab).page.text_content("#notes-verdict") == verdict
+    assert FramedTab(tab).page.text_content("#notes-verdict") == verdict
 
 
 def test_laboratory_can_pause_and_rewind_to_the_same_run(lab, tab):
@@ -168,7 +168,7 @@ def test_laboratory_can_pause_and_rewind_to_the_same_run(lab, tab):
     tab.locator("#rewind").click()
     tab.locator("#back button:not([type])").click()
     tab.locator("#resume").click()  # it appears because the lab pauses after a rewind
-    rewound = Framed(tab)
+    rewound = FramedTab(tab)
 
     assert [rewound.fetched(path) for path in ("jobs", "bench/history.jsonl")] == happened
 

@@ -95,26 +95,26 @@ def open_and_store(profile, address):
     return page
 
 
-def shown(page):
+def page_contents(page):
     return [page.locator("h1").text_content(), page.evaluate("script"), page.evaluate("loadData()")]
 
 
-def version(number):
+def contents_of_version(number):
     return [f"page {number}", f"script {number}", f"data {number}"]
 
 
-def shown_offline(page, host, path=""):
+def contents_offline(page, host, path=""):
     host.is_down = True
     page.goto(f"{host.address}/course/{path}")
-    return shown(page)
+    return page_contents(page)
 
 
 def test_a_republished_site_appears_whole_at_the_next_load_and_is_stored_again(page, host, publish):
     publish(2)
     page.goto(f"{host.address}/course/")
-    assert shown(page) == version(2)
+    assert page_contents(page) == contents_of_version(2)
     wait_until_stored(page)
-    assert shown_offline(page, host, "chapter.html") == version(2)
+    assert contents_offline(page, host, "chapter.html") == contents_of_version(2)
 
 
 def test_an_update_downloads_only_the_changed_files_and_removes_the_replaced_ones(page, host, publish):
@@ -131,7 +131,7 @@ def test_a_republished_site_appears_in_a_frame(page, host, publish):
     page.goto(f"{host.address}/portal")
     publish(2)
     page.reload()
-    assert shown(page.frames[1]) == version(2)
+    assert page_contents(page.frames[1]) == contents_of_version(2)
 
 
 def test_after_an_interrupted_update_the_previous_version_opens_offline(page, host, publish, profile):
@@ -148,12 +148,14 @@ def test_after_an_interrupted_update_the_previous_version_opens_offline(page, ho
     wait_until(page, lambda: host.is_down)
     page.close()
     page = profile.new_page()
-    assert shown_offline(page, host) == shown_offline(page, host, "chapter.html") == version(1)
+    assert (
+        contents_offline(page, host) == contents_offline(page, host, "chapter.html") == contents_of_version(1)
+    )
 
     host.intercept, host.is_down = lambda path: None, False
     page.reload()
     wait_until_stored(page)
-    assert shown_offline(page, host) == version(2)
+    assert contents_offline(page, host) == contents_of_version(2)
 
 
 @pytest.mark.parametrize(
@@ -165,7 +167,7 @@ def test_a_version_with_a_wrong_file_does_not_replace_the_offline_copy(response,
     publish(2)
     host.intercept = lambda path: path == "course/tab/data.txt" and response
     assert page.evaluate(UPDATE) == "redundant"
-    assert shown_offline(page, host) == version(1)
+    assert contents_offline(page, host) == contents_of_version(1)
 
 
 def test_a_login_that_expires_during_an_update_does_not_replace_the_offline_copy(page, host, publish):
@@ -175,34 +177,36 @@ def test_a_login_that_expires_during_an_update_does_not_replace_the_offline_copy
         "course/chapter.html" in host.requested and "sw.js" not in path and LOGIN_PAGE
     )
     assert page.evaluate(UPDATE) == "redundant"
-    assert shown_offline(page, host, "chapter.html") == version(1)
+    assert contents_offline(page, host, "chapter.html") == contents_of_version(1)
 
 
 def test_storing_continues_after_a_failed_download(profile, host):
     path = "course/tab/data.txt"
     host.intercept = lambda wanted: wanted == path and host.requested.count(path) == 1 and (503, {}, b"")
-    assert shown_offline(open_and_store(profile, f"{host.address}/course/"), host) == version(1)
+    assert contents_offline(open_and_store(profile, f"{host.address}/course/"), host) == contents_of_version(
+        1
+    )
 
 
 def test_a_deleted_offline_copy_is_stored_again(page, host):
     page.evaluate("async () => Promise.all((await caches.keys()).map((name) => caches.delete(name)))")
     page.reload()
     wait_until_stored(page)
-    assert shown_offline(page, host, "chapter.html") == version(1)
+    assert contents_offline(page, host, "chapter.html") == contents_of_version(1)
 
 
 def test_an_open_page_is_asked_to_reload_and_gets_no_file_of_another_version(page, publish):
-    assert shown(page) == version(1)
+    assert page_contents(page) == contents_of_version(1)
     publish(2)
     assert "Reload the page" in page.evaluate("loadData()")
     page.reload()
-    assert shown(page) == version(2)
+    assert page_contents(page) == contents_of_version(2)
 
 
 def test_without_a_service_worker_a_reload_ends_the_request_to_reload(context, host, publish):
     page = context.new_page()
     page.goto(f"{host.address}/course/")
-    assert shown(page) == version(1)
+    assert page_contents(page) == contents_of_version(1)
     publish(2)
     assert "Reload the page" in page.evaluate("loadData()")
     page.reload()
@@ -214,7 +218,7 @@ def test_a_host_that_edits_files_works_online_and_offline(profile, host):
     host.edit = lambda path, content: content + additions.get(path.rpartition(".")[2], b"")
     page = open_and_store(profile, f"{host.address}/course/")
     page.reload()
-    assert shown(page) == shown_offline(page, host, "chapter.html") == version(1)
+    assert page_contents(page) == contents_offline(page, host, "chapter.html") == contents_of_version(1)
 
 
 def test_every_spelling_of_an_address_opens_offline(profile, host):
@@ -229,7 +233,7 @@ def test_every_spelling_of_an_address_opens_offline(profile, host):
         "größe 1",
         "gr%c3%b6%c3%9fe%201",
     ):
-        assert shown_offline(page, host, path) == version(1), path
+        assert contents_offline(page, host, path) == contents_of_version(1), path
 
 
 def test_a_redirect_to_another_host_is_followed(page, host, tmp_path):
@@ -245,11 +249,11 @@ def test_what_the_server_sends_instead_of_a_page_is_shown_and_not_stored(page, h
         host.intercept = lambda path, status=status: (status, *LOGIN_PAGE[1:])
         assert page.reload().status == status
         assert page.locator("h1").text_content() == "Sign in"
-    assert shown_offline(page, host) == version(1)
+    assert contents_offline(page, host) == contents_of_version(1)
 
 
 @pytest.fixture
-def stalled(page, host):
+def stalled_page(page, host):
     """A page that was opened online, and whose server now accepts requests without answering them."""
     finished = Event()
     host.intercept = lambda path: finished.wait(600) and NO_RESPONSE
@@ -264,20 +268,20 @@ def loaded_data(page):
     return page.wait_for_function("window.data", polling=50).json_value()
 
 
-def test_an_open_page_waits_only_once_for_a_network_that_never_answers(stalled, host):
-    assert loaded_data(stalled) == "data 1"
+def test_an_open_page_waits_only_once_for_a_network_that_never_answers(stalled_page, host):
+    assert loaded_data(stalled_page) == "data 1"
     host.requested.clear()
-    assert shown(stalled) == version(1)
+    assert page_contents(stalled_page) == contents_of_version(1)
     assert not {"course/tab/data.txt", "course/tab/version.js"} & set(host.requested)
 
 
-def test_a_network_that_never_answers_counts_as_offline_also_for_a_restarted_worker(stalled, profile):
-    stalled.reload()
-    assert shown(stalled) == version(1)
-    devtools = profile.new_cdp_session(stalled)
+def test_a_network_that_never_answers_counts_as_offline_also_for_a_restarted_worker(stalled_page, profile):
+    stalled_page.reload()
+    assert page_contents(stalled_page) == contents_of_version(1)
+    devtools = profile.new_cdp_session(stalled_page)
     devtools.send("ServiceWorker.enable")
     devtools.send("ServiceWorker.stopAllWorkers")  # as a browser does with an idle worker
-    assert loaded_data(stalled) == "data 1"
+    assert loaded_data(stalled_page) == "data 1"
 
 
 def test_a_source_listing_is_stored_when_it_is_opened(profile, host, tmp_path):
@@ -303,16 +307,16 @@ def test_a_browser_that_saves_data_stores_only_the_chapters(profile, host, tmp_p
     host.edit = lambda path, content: SAVE_DATA.encode() + content if path == "course/sw.js" else content
     page = open_and_store(profile, f"{host.address}/course/")
     assert "course/tab/machine.pack" not in host.requested
-    assert shown_offline(page, host, "chapter.html") == version(1)
+    assert contents_offline(page, host, "chapter.html") == contents_of_version(1)
 
 
 def test_a_second_site_below_the_first_has_its_own_version_and_copy(page, host, publish):
     publish(2, "course/spring")
     page.goto(f"{host.address}/course/spring/")
-    assert shown(page) == version(2)
+    assert page_contents(page) == contents_of_version(2)
     wait_until_stored(page)
-    assert shown_offline(page, host, "spring/") == version(2)
-    assert shown_offline(page, host) == version(1)
+    assert contents_offline(page, host, "spring/") == contents_of_version(2)
+    assert contents_offline(page, host) == contents_of_version(1)
 
 
 @pytest.mark.parametrize("removes_html", [False, True])
@@ -324,15 +328,15 @@ def test_the_service_worker_sandboxes_the_timeline(removes_html, page, host):
 
 
 @pytest.fixture
-def visitor(opener):
+def page_allowed_to_store(opener):
     """A page that may store a site, in the process that has already optimised Python."""
     with open_page(opener) as page:
         page.add_init_script("window.storesOfflineCopy = true")
         yield page
 
 
-def test_the_whole_site_works_offline_after_a_visit_to_the_first_screen(visitor, built_site):
-    page = visitor
+def test_the_whole_site_works_offline_after_a_visit_to_the_first_screen(page_allowed_to_store, built_site):
+    page = page_allowed_to_store
     with served(built_site.parent) as (address, _):
         site = f"{address}/{built_site.name}"
         page.goto(f"{site}/")

@@ -18,7 +18,7 @@ def publish(znode, change):
 
 
 @pytest.fixture(scope="module")
-def write(opener, site):
+def write_page(opener, site):
     """Write, with the assignment ``eventual``. All tests share the page."""
     with open_page(opener) as page:
         page.set_viewport_size(WINDOW)
@@ -53,13 +53,13 @@ def grade(page):
 
 
 @pytest.fixture
-def graded(write):
+def graded(write_page):
     """The page with the score of a wrong answer."""
-    write.locator("#attack-close").dispatch_event("click")
-    replace_code(write, BOTH_WRONG)
-    write.locator(".workbench").evaluate("workbench => workbench.scrollIntoView()")
-    grade(write)
-    return write
+    write_page.locator("#attack-close").dispatch_event("click")
+    replace_code(write_page, BOTH_WRONG)
+    write_page.locator(".workbench").evaluate("workbench => workbench.scrollIntoView()")
+    grade(write_page)
+    return write_page
 
 
 def test_the_line_about_changed_text_and_the_next_score_are_in_the_window(graded):

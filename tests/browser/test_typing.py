@@ -10,7 +10,7 @@ CLEAR = "<ControlOrMeta+a><Delete>"
 
 
 @pytest.fixture(scope="module", params=["homework.html?assignment=quorum", "break.html"])
-def opened(request, opener, site):
+def editor_page(request, opener, site):
     """Write or Break. All tests share the page."""
     with open_page(opener) as page:
         block_python(page).goto(f"{site}/{request.param}")
@@ -18,18 +18,18 @@ def opened(request, opener, site):
 
 
 @pytest.fixture
-def editor(opened):
+def editor(editor_page):
     """The page, with the cursor in an empty editor."""
-    opened.locator(".cm-content").focus()
-    type_keys(opened, CLEAR)
-    return opened
+    editor_page.locator(".cm-content").focus()
+    type_keys(editor_page, CLEAR)
+    return editor_page
 
 
-def code(page):
+def editor_text(page):
     return "\n".join(page.locator(".cm-line").all_text_contents())
 
 
-def focused(page):
+def focused_text(page):
     return page.evaluate("document.activeElement.textContent")
 
 
@@ -58,7 +58,7 @@ def focused(page):
 )
 def test_the_editor_holds_what_was_typed(keys, typed, editor):
     type_keys(editor, keys)
-    assert code(editor) == typed
+    assert editor_text(editor) == typed
 
 
 @pytest.mark.parametrize("word", ["pass", "yield"])
@@ -66,33 +66,33 @@ def test_no_list_takes_the_arrow_keys_after_a_whole_statement(word, editor):
     type_keys(editor, f"<Enter>{word[:-1]}<list>{word[-1]}")
     editor.locator(".cm-tooltip-autocomplete").wait_for(state="detached", timeout=60_000)
     type_keys(editor, "<ArrowUp>1")
-    assert code(editor) == f"1\n{word}"
+    assert editor_text(editor) == f"1\n{word}"
 
 
 @pytest.mark.parametrize("keys", ["1", "1<ControlOrMeta+a>"])
 def test_escape_and_then_tab_leaves_the_editor(keys, editor):
     type_keys(editor, f"{keys}<Escape><Tab>")
-    assert (code(editor), focused(editor)) in [("1", "Grade"), ("1", "Run")]
+    assert (editor_text(editor), focused_text(editor)) in [("1", "Grade"), ("1", "Run")]
 
 
 def test_a_line_stays_aligned_after_typing_over_a_selection(editor):
     type_keys(editor, "if 1:<Enter>assert 1<Enter>raise NotImplementedError<Shift+Home>return 1")
-    assert code(editor) == "if 1:\n    assert 1\n    return 1"
+    assert editor_text(editor) == "if 1:\n    assert 1\n    return 1"
     assert len({word.bounding_box()["x"] for word in editor.locator(".tok-keyword").all()[1:]}) == 1
 
 
-def test_a_visible_line_says_how_to_leave_the_editor(opened):
-    assert "press Escape and then Tab" in opened.locator(".code").inner_text()
+def test_a_visible_line_says_how_to_leave_the_editor(editor_page):
+    assert "press Escape and then Tab" in editor_page.locator(".code").inner_text()
 
 
 def test_tabbing_through_the_page_passes_the_editor_in_both_directions(editor):
     type_keys(editor, "    1")
     editor.locator("#file").click()
     type_keys(editor, "<Tab><Tab><Tab>")
-    assert focused(editor) in ["Grade", "Run"]
+    assert focused_text(editor) in ["Grade", "Run"]
     type_keys(editor, "<Shift+Tab><Shift+Tab>")
     assert editor.locator(".cm-content:focus").count() == 0
-    assert code(editor) == "    1"
+    assert editor_text(editor) == "    1"
 
 
 def test_tab_types_again_after_a_click_into_the_editor(editor):
@@ -100,7 +100,7 @@ def test_tab_types_again_after_a_click_into_the_editor(editor):
     type_keys(editor, "<Tab><Tab>")
     editor.locator(".cm-line").click()
     type_keys(editor, "<Tab>")
-    assert code(editor) == "    "
+    assert editor_text(editor) == "    "
 
 
 @pytest.fixture(scope="module")
@@ -135,10 +135,10 @@ def test_tab_types_spaces_in_the_history(keys, typed, history):
 def test_escape_and_then_tab_leaves_the_history(history):
     assert "press Escape and then Tab" in history.locator("#options").inner_text()
     type_keys(history, "P1:<Escape><Tab>")
-    assert (history.input_value("textarea"), focused(history)) == ("P1:", "Check")
+    assert (history.input_value("textarea"), focused_text(history)) == ("P1:", "Check")
 
 
 def test_tabbing_through_the_page_passes_the_history(history):
     history.locator("h1").click()
     type_keys(history, "<Tab><Shift><Control><Tab>")
-    assert (history.input_value("textarea"), focused(history)) == ("", "Check")
+    assert (history.input_value("textarea"), focused_text(history)) == ("", "Check")
