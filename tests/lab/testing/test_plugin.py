@@ -28,6 +28,24 @@ def failures(folder):
     return run_pytest(folder, "test_project.py", "--zookeeper", "simulated")
 
 
+# pytest-benchmark 5.3.1 stores its timer in this way (NameWrapper and load_timer in its utils.py).
+PLUGIN_WITH_CLOCKS = """
+import importlib, time
+
+def pytest_configure():
+    for clock in (time.perf_counter, time.monotonic_ns, time.time):
+        assert getattr(importlib.import_module(clock.__module__), clock.__name__) is clock
+"""
+
+
+def test_another_plugin_may_look_a_clock_up_by_its_name(tmp_path):
+    folder = new_folder(tmp_path)
+    (folder / "installed" / "with_clocks.py").write_text(PLUGIN_WITH_CLOCKS)
+    (folder / "test_own.py").write_text("def test_own(zookeeper): assert zookeeper.client().create('/x')")
+    options = ("-p", "with_clocks", "--zookeeper", "simulated", "--zookeeper-seeds", "1")
+    assert run_pytest(folder, "test_own.py", *options) == {"test_own": None}
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("top", "file"), [("[2026] week 10", "test_own.py"), ("course", "[old]/test_own.py")]
