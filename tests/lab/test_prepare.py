@@ -196,6 +196,13 @@ def test_stamp_is_not_trusted_when_imports_fail(tmp_path, monkeypatch, capsys):
     assert not prepare.is_up_to_date(venv, "demo")
 
 
+def test_packages_that_the_list_has_lost_are_reported_with_that_list(tmp_path, monkeypatch, capsys):
+    """After `make demo`, `pip freeze` lists none of the tests' packages, so pip has nothing to install."""
+    monkeypatch.setattr(prepare, "install", lambda python, wanted: None)
+    assert prepare.main([str(tmp_path / "venv"), "all"]) == 2
+    assert "requirements.txt" in capsys.readouterr().err.splitlines()[-1]
+
+
 def test_supported_python_versions_match_the_makefile():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     versions = [f"3.{minor}" for minor in range(prepare.OLDEST[1], prepare.NEWEST[1] + 1)]
