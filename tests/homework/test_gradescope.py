@@ -6,7 +6,7 @@ import zipfile
 import pytest
 
 from homework.__main__ import main
-from homework.instructor.gradescope import results
+from homework.instructor.gradescope import SETUP, results
 from tests.homework import ANSWERS
 
 TEST = {"name", "status", "score", "max_score", "output"}
@@ -22,6 +22,23 @@ def test_the_archive_has_valid_executable_scripts_at_its_top_level(tmp_path):
         for script in ("setup.sh", "run_autograder"):
             assert archive.getinfo(script).external_attr >> 16 & 0o111
             assert subprocess.run(["bash", "-n"], input=archive.read(script), check=False).returncode == 0
+
+
+# These shell functions replace the programs. Debian 12 has ensurepip, which venv needs, in python3.11-venv.
+DEBIAN = """
+python3.14() { [ -n "$has_ensurepip" ]; }
+apt-get() { echo "$*"; if [ "$3" = python3.14-venv ]; then has_ensurepip=yes; fi; }
+"""
+
+
+@pytest.mark.parametrize(
+    ("has_ensurepip", "calls"), [("", ["update", "install -y python3.14-venv"]), ("yes", [])]
+)
+def test_the_setup_installs_the_package_for_venv_only_if_it_is_missing(has_ensurepip, calls):
+    until_pip = SETUP.partition("/autograder/python/bin/pip")[0]
+    script = f"has_ensurepip={has_ensurepip}{DEBIAN}{until_pip}"
+    process = subprocess.run(["bash"], input=script, capture_output=True, text=True, timeout=60, check=False)
+    assert (process.returncode, process.stdout.splitlines()) == (0, calls)
 
 
 @pytest.mark.slow
