@@ -53,3 +53,38 @@ def test_the_plan_does_not_ask_about_the_maximum_of_an_export(export):
 def test_points_do_not_overrule_moodles_worksheet():
     with pytest.raises(PlanError, match="leave out --points"):
         filled({ONE.rstrip("/"): 50}, MOODLE, points=Decimal(5))
+
+
+PARTNERS = [
+    ("{first}", "Name,{},Grade", "{name},{partner[first]},"),
+    ("{login}", "Email,{},Grade", "{login}@example.edu,{partner[login]},"),
+    ("{name}", "Last,First,{},Grade", "{last},{first},{partner[name]},"),
+    (MOODLE_FOLDER, "ID,Name,{},Grade", "s10{n},{name},{partner[name]},"),
+]
+
+
+@pytest.mark.parametrize("heading", ["Buddy", "Binôme", "搭档"])
+@pytest.mark.parametrize(("folder", "headings", "row"), PARTNERS)
+def test_the_plan_names_a_matched_column_of_partners_in_any_language(folder, headings, row, heading):
+    plan = plan_text(folders(folder), sheet(headings.format(heading), row))
+    assert f'match the column "{heading}", but most of its names are in a second row' in plan
+
+
+def test_a_moodle_archive_is_graded_after_the_partners_are_removed():
+    assert_graded(MOODLE_FOLDER, "ID,Name,Grade", "s10{n},{name},{grade}")
+
+
+@pytest.mark.parametrize("folder", ["{last}_10{n}", "10{n}", "{login}"])
+def test_the_plan_does_not_ask_about_partners_that_no_folder_matches(folder):
+    text = sheet("Name,ID,Login,Buddy,Grade", "{name},10{n},{login},{partner[name]},")
+    assert "second row" not in plan_text(folders(folder), text)
+
+
+def test_the_dates_of_a_worksheet_are_not_taken_for_the_names_of_its_groups():
+    text = (
+        'Identifier,"Full name",Group,Grade,"Maximum Grade","Last modified (submission)"\n'
+        '"Participant 11","Alice Alder","Group 1",,20.00,"Wednesday, 2 December 2026, 9:15 AM"\n'
+        '"Participant 12","Bob Birch","Group 2",,20.00,"Tuesday, 1 December 2026, 9:15 AM"\n'
+    )
+    scores = {"Group 1_7_assignsubmission_file": 50, "Group 2_8_assignsubmission_file": 75}
+    assert "second row" not in plan_text(scores, text)
