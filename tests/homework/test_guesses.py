@@ -1,12 +1,14 @@
 """These tests check that the plan shows what it has guessed, and that the instructor can overrule it."""
 
+from contextlib import nullcontext
 from decimal import Decimal
+from pathlib import Path
 
 import pytest
 
-from homework.instructor import PlanError
+from homework.instructor import PlanError, collect
 from homework.instructor.grading_plan import describe
-from tests.homework.classes import CANVAS, MOODLE, ONE, plan_and_fill
+from tests.homework.classes import CANVAS, MOODLE, ONE, FakeRunner, plan_and_fill, zipped
 from tests.homework.test_own_sheets import assert_graded, filled, folders, sheet
 
 MOODLE_FOLDER = "{name}_700{n}_assignsubmission_file"
@@ -88,3 +90,48 @@ def test_the_dates_of_a_worksheet_are_not_taken_for_the_names_of_its_groups():
     )
     scores = {"Group 1_7_assignsubmission_file": 50, "Group 2_8_assignsubmission_file": 75}
     assert "second row" not in plan_text(scores, text)
+
+
+@pytest.fixture
+def messages_of(tmp_path, monkeypatch, capsys):
+    """Provide a function that runs the whole command with a fake grader, and returns its messages."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(collect, "project_files", lambda _: {})
+    monkeypatch.setattr(collect, "open_containers", lambda _: nullcontext(FakeRunner()))
+    monkeypatch.setattr(collect.grade_export, "similarity_lines", lambda _: [])
+
+    def run(files, text):
+        Path("class.zip").write_bytes(zipped(files))
+        Path("sheet.csv").write_text(text, encoding="utf-8")
+        assert collect.main(["class.zip", "--only", "quorum", "--sheet", "sheet.csv"]) == 0
+        return capsys.readouterr().err
+
+    return run
+
+
+def joint_submission(*authors):
+    submitters = "".join(f"  - :name: {author}\n" for author in authors)
+    metadata = f"submission_1:\n  :submitters:\n{submitters}"
+    return {"submission_1/quorum.py": "50", "submission_metadata.yml": metadata}
+
+
+def test_the_plan_says_that_only_some_authors_are_on_the_sheet(messages_of):
+    messages = messages_of(joint_submission("Alice Alder", "Bobby Birch"), sheet("Name,Grade", "{name},"))
+    assert "only 1 of the 2 authors of submission_1 (Alice Alder, Bobby Birch)" in messages
+
+
+def test_the_plan_asks_nothing_if_all_authors_are_on_the_sheet(messages_of):
+    messages = messages_of(joint_submission("Alice Alder", "Bob Birch"), sheet("Name,Grade", "{name},"))
+    assert "authors of" not in messages
+
+
+@pytest.mark.parametrize(
+    ("files", "layout", "request_"),
+    [
+        (joint_submission("Alice Alder", "Bobby Birch"), ("Name,Grade", "{name},"), "authors of"),
+        ({"Bob/quorum.py": "50"}, ("Name,Buddy,Grade", "{name},{partner[first]},"), "second row"),
+        ({"Bob Birch/quorum.py": "50"}, ("Name,Grade,Max", "{name},,20"), "from the column"),
+    ],
+)
+def test_a_request_is_repeated_after_the_grading(files, layout, request_, messages_of):
+    assert request_ in messages_of(files, sheet(*layout)).partition("Import it into your platform")[2]
