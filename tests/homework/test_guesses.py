@@ -135,3 +135,40 @@ def test_the_plan_asks_nothing_if_all_authors_are_on_the_sheet(messages_of):
 )
 def test_a_request_is_repeated_after_the_grading(files, layout, request_, messages_of):
     assert request_ in messages_of(files, sheet(*layout)).partition("Import it into your platform")[2]
+
+
+@pytest.mark.parametrize(
+    ("top", "row"),
+    [
+        ("Assignment,Quorum,\nID,Name,Quorum", "471{n},{name},{grade}"),
+        ("Quorum,Fall 2026\n\nID,Name,Quorum", "471{n},{name},{grade}"),
+        ("Course,Systems,,\nAssignment,Quorum,,\nID,Name,Quorum,Exam", "471{n},{name},{grade},"),
+    ],
+)
+def test_a_title_that_names_the_grade_is_not_taken_for_the_headings(top, row):
+    assert_graded("{name}_471{n}", top, row, column="Quorum")
+
+
+@pytest.mark.parametrize(
+    ("top", "row"),
+    [
+        ("ID,Name,Grade,Exam,\n,,,Points,Grade", "471{n},{name},{grade},,"),
+        ("Student,,Grade,Exam,\nID,Name,,Points,Grade", "471{n},{name},{grade},,"),
+        ("ID,Name,Late pass,Grade\n4710,Erin Elm,Grade,", "471{n},{name},,{grade}"),
+        ("ID,Name,Notes,Grade\nLegend,Grade,,out of 100", "471{n},{name},,{grade}"),
+    ],
+    ids=["subheadings", "merged headings", "a late pass", "a legend"],
+)
+def test_a_later_row_that_names_the_grade_is_not_taken_for_the_headings(top, row):
+    assert_graded("{name}_471{n}", top, row)
+
+
+def test_headings_may_be_repeated_for_each_section():
+    top, row = "ID,Name,Grade\n4710,Erin Elm,\nSection B,,\nID,Name,Grade", "471{n},{name},{grade}"
+    assert_graded("{name}_471{n}", top, row)
+
+
+def test_a_translation_of_the_headings_does_not_hide_a_column_of_partners():
+    text = sheet("ID,Name,Partner login,Grade\nNr,Nom,Binome,Grade", "471{n},{name},{partner[login]},")
+    with pytest.raises(PlanError, match="other people"):
+        filled(folders("{login}"), text)
