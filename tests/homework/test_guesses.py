@@ -57,6 +57,19 @@ def test_points_do_not_overrule_moodles_worksheet():
         filled({ONE.rstrip("/"): 50}, MOODLE, points=Decimal(5))
 
 
+TIME = "2026-12-01 10:00:00 UTC"
+
+
+@pytest.mark.parametrize(
+    ("grade", "time"), [("points_awarded", TIME), ("points_awarded", ""), ("Grade", TIME)]
+)
+def test_github_classrooms_table_of_grades_has_a_maximum(grade, time):
+    headings = f"github_username,student_repository_name,submission_timestamp,{grade},points_available"
+    row = "{login},hw3-{login}," + time + ",{grade},40"
+    graded = filled(folders("hw3-{login}"), sheet(headings, row, ungraded="0"), column=grade, overwrite=True)
+    assert graded == sheet(headings, row, 40)
+
+
 PARTNERS = [
     ("{first}", "Name,{},Grade", "{name},{partner[first]},"),
     ("{login}", "Email,{},Grade", "{login}@example.edu,{partner[login]},"),
