@@ -52,9 +52,10 @@ def test_the_plan_does_not_ask_about_the_maximum_of_an_export(export):
     assert "maximum" not in plan_text({"Student Two_12": 50}, export)
 
 
-def test_points_do_not_overrule_moodles_worksheet():
+@pytest.mark.parametrize("word", ["Participant", "Student"])  # a site can change this word
+def test_points_do_not_overrule_moodles_worksheet(word):
     with pytest.raises(PlanError, match="leave out --points"):
-        filled({ONE.rstrip("/"): 50}, MOODLE, points=Decimal(5))
+        filled({ONE.rstrip("/"): 50}, MOODLE.replace("Participant", word), points=Decimal(5))
 
 
 TIME = "2026-12-01 10:00:00 UTC"
@@ -154,12 +155,14 @@ def test_a_request_is_repeated_after_the_grading(files, layout, request_, messag
     ("top", "row"),
     [
         ("Assignment,Quorum,\nID,Name,Quorum", "471{n},{name},{grade}"),
+        ("Assignment,Quorum\nName,HW1,Quorum", "{name},7,{grade}"),
+        ("Systems,Quorum,Fall 2026\nID,Name,Quorum,Exam", "471{n},{name},{grade},"),
         ("Quorum,Fall 2026\n\nID,Name,Quorum", "471{n},{name},{grade}"),
         ("Course,Systems,,\nAssignment,Quorum,,\nID,Name,Quorum,Exam", "471{n},{name},{grade},"),
     ],
 )
 def test_a_title_that_names_the_grade_is_not_taken_for_the_headings(top, row):
-    assert_graded("{name}_471{n}", top, row, column="Quorum")
+    assert_graded("{name}_471{n}" if "ID" in top else "{name}", top, row, column="Quorum")
 
 
 @pytest.mark.parametrize(
@@ -167,13 +170,18 @@ def test_a_title_that_names_the_grade_is_not_taken_for_the_headings(top, row):
     [
         ("ID,Name,Grade,Exam,\n,,,Points,Grade", "471{n},{name},{grade},,"),
         ("Student,,Grade,Exam,\nID,Name,,Points,Grade", "471{n},{name},{grade},,"),
+        ("Student,,Grade,Exam,\nID,Name,Points,Points,Grade", "471{n},{name},{grade},,"),
+        ("Student,,Grade,Exam\nID,Name,Grade,Grade", "471{n},{name},{grade},"),
         ("ID,Name,Late pass,Grade\n4710,Erin Elm,Grade,", "471{n},{name},,{grade}"),
         ("ID,Name,Notes,Grade\nLegend,Grade,,out of 100", "471{n},{name},,{grade}"),
     ],
-    ids=["subheadings", "merged headings", "a late pass", "a legend"],
 )
 def test_a_later_row_that_names_the_grade_is_not_taken_for_the_headings(top, row):
     assert_graded("{name}_471{n}", top, row)
+
+
+def test_a_maximum_is_not_taken_for_the_heading_of_a_numbered_column():
+    assert_graded("{name}", ",1,2,3\nMax points,3,5,100", "{name},2,4,{grade}", column="3")
 
 
 def test_headings_may_be_repeated_for_each_section():
