@@ -3,12 +3,14 @@
 import csv
 import io
 import random
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from decimal import Decimal
 
 import pytest
 
 from homework.instructor import PlanError
+from homework.instructor.grading_plan import describe
 from tests.homework.classes import plan_and_fill
 
 FIRST_NAMES = ["Ann", "Anna", "Max", "Zoë", "Zoe", "Иван", "Li", "Wei", "Thị Minh", "Jean-Luc"]
@@ -136,3 +138,22 @@ def test_a_refused_class_is_graded_after_its_folders_are_renamed_to_ids(outcomes
         renamed = replace(course, folder="{id}")
         assert renamed.collect()[1] == renamed.table(renamed.scores())
     assert len(refused) > 30
+
+
+def test_the_plan_asks_for_a_check_if_partners_get_each_others_grades():
+    """The heading is not English, and the column of partners may be the only one with the folders' names."""
+    exchanged = 0
+    for seed in range(60):
+        course = generated_course(seed)
+        chance = random.Random(seed)
+        columns = {"ID": "{id}", **chance.choice(NAME_COLUMNS), "Binôme": PARTNERS[0], "Grade": "{grade}"}
+        folder = chance.choice(["{first} {last}", "{first} {last}_9{number}_assignsubmission_file"])
+        course = replace(course, folder=folder, columns=columns, grade_heading="Grade", maximum=100)
+        text = io.StringIO()
+        csv.writer(text).writerows(course.table())
+        with suppress(PlanError):
+            plan, graded = plan_and_fill(course.scores(), text.getvalue().encode())
+            if list(csv.reader(io.StringIO(graded.decode()))) != course.table(course.scores()):
+                exchanged += 1
+                assert 'match the column "Binôme"' in list(describe(plan))[-1], seed
+    assert exchanged > 10
