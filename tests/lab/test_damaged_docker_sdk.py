@@ -41,3 +41,10 @@ def test_the_advice_needs_no_activated_environment(version, tmp_path):
         [sys.executable, "-m", "pip", "uninstall", "-y", "docker-py", "docker"],
         [sys.executable, "-m", "pip", "install", "-r", str(ROOT / "requirements.txt")],
     ]
+
+
+def test_pytest_needs_no_sdk_for_tests_that_it_ignores(tmp_path):
+    (tmp_path / "docker.py").write_text(f"raise {ERRORS['Python 3.11']}", encoding="utf-8")
+    environment = surroundings() | {"PYTHONPATH": str(tmp_path)}
+    options = ("--collect-only", "--ignore=tests/k8s", "--ignore-glob=tests/*")
+    assert python("-m", "pytest", *options, env=environment).returncode == pytest.ExitCode.NO_TESTS_COLLECTED
