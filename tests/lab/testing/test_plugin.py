@@ -28,7 +28,7 @@ def failures(folder):
     return run_pytest(folder, "test_project.py", "--zookeeper", "simulated")
 
 
-# pytest-benchmark 5.3.1 stores its timer in this way (NameWrapper and load_timer in its utils.py).
+# pytest-benchmark 5.3.1 stores its timer in this way (NameWrapper and load_timer in pytest_benchmark.utils).
 PLUGIN_WITH_CLOCKS = """
 import importlib, time
 
