@@ -1,5 +1,6 @@
 """These tests run commands after `pip install docker-py`, which overwrites files of the Docker SDK."""
 
+import os
 import re
 import shlex
 import sys
@@ -7,6 +8,8 @@ import sys
 import pytest
 
 from tests.commands import ROOT, python, surroundings
+
+pytestmark = pytest.mark.skipif(os.name != "posix", reason="the lab starts no servers on Windows")
 
 # What the import of the SDK raises with docker-py 1.10.6.
 ERRORS = {
