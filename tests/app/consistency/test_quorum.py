@@ -221,6 +221,32 @@ def test_write_with_fewer_than_w_acks_is_in_doubt_and_can_roll_forward(participa
 
 
 @pytest.mark.usefixtures("no_hedging")
+def doubt_of(participants, operation):
+    """Return the message of an operation that loses all hosts but the first while it stores its value."""
+    replicas = participants.replicas()
+    replicas.before_store = lambda index: None if index == 1 else participants.dies(index)
+    with pytest.raises(InDoubt) as doubt:
+        operation(participants.register(replicas, choose=FixedOrderRandom(1, 2, 3)))
+    return str(doubt.value)
+
+
+def test_a_new_write_in_doubt_does_not_advise_another_write(participants):
+    message = doubt_of(participants, lambda register: register.write(b"v1"))
+    assert "twice" in message
+    assert "try again" not in message
+
+
+@pytest.mark.usefixtures("no_hedging")
+def test_a_read_in_doubt_says_to_try_again(participants):
+    write_reaching_only(participants, 1)
+    assert "try again" in doubt_of(participants, lambda register: register.read())
+
+
+def test_rolling_forward_in_doubt_says_to_try_again(participants):
+    doubtful = write_reaching_only(participants, 1)
+    assert "try again" in doubt_of(participants, lambda register: register.roll_forward(doubtful))
+
+
 def test_rolling_forward_a_superseded_write_changes_nothing(participants):
     participants.register().write(b"v1")
     doubtful = write_reaching_only(participants, 2)
