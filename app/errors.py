@@ -2,7 +2,7 @@
 
 An operation ends in one of three ways, and the type says which: it returned (it happened), it raised
 :class:`Refused` (it provably did not happen), or it raised :class:`InDoubt` (its outcome is still unknown).
-A timeout is never "failed": the request may be on its way, and ZooKeeper may still carry it out.
+A timeout alone never means "failed": the request may be on its way, and ZooKeeper may still carry it out.
 
 An error that belongs to one package is defined there, next to the code that raises it:
 

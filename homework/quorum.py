@@ -13,12 +13,13 @@ client must store the chosen value on W replicas before it returns the value.
 That extra step is called a write-back. For example, N is 3, and R and W are 2.
 The grader also uses five replicas, where R and W are 3.
 
-Your code must keep this guarantee: the register is linearizable. A read
-returns the value of the last write that completed before the read began, or
-the value of a write that is concurrent with the read or in doubt. (A write is
-in doubt if its client never learned the outcome, for example after a timeout.)
-Once a read has returned a value, no read that begins later may return an older
-value.
+Your code must keep this guarantee: the register is linearizable. Every
+operation appears to take effect at one instant between its call and its
+response. Writes that overlap in time may therefore count in either order, but
+all clients must see the same order. Once a write of a value has completed, or
+a read has returned that value, no read that begins later may return an older
+value. A write that is in doubt may take effect later, or never. (A write is in
+doubt if its client never learned the outcome, for example after a timeout.)
 
 Write the functions `newest`, `next_version`, `adopts` and `needs_write_back`.
 They must work for any number of replies. They use two types:

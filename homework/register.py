@@ -8,11 +8,13 @@ share no memory, and their clocks may differ.
 
 Your code must keep these guarantees:
 
-1. The register is linearizable. A read returns the value of the last write
-   that completed before the read began, or the value of a write that is
-   concurrent with the read or in doubt. (A write is in doubt if its client
-   never learned the outcome, for example after a timeout.) Once a read has
-   returned a value, no read that begins later may return an older value.
+1. The register is linearizable. Every operation appears to take effect at one
+   instant between its call and its response. Writes that overlap in time may
+   therefore count in either order, but all clients must see the same order.
+   Once a write of a value has completed, or a read has returned that value, no
+   read that begins later may return an older value. A write that is in doubt
+   may take effect later, or never. (A write is in doubt if its client never
+   learned the outcome, for example after a timeout.)
 2. The register is available. Reads and writes succeed while any majority (more
    than half) of the replicas is up.
 

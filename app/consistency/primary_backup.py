@@ -25,7 +25,8 @@ The protocol keeps three invariants:
        decision atomically with a check of ``/epoch``, which is called fencing (at most one primary:
        Budhiraja et al. 1993; view numbers: Liskov & Cowling 2012).
 
-As a result, no acknowledged write is lost as long as pods fail one at a time.
+If pods fail one at a time, an acknowledged write therefore survives until its record is deleted. A primary
+deletes old records unless it was created with ``expire_records=False``.
 
 A copy on disk is deleted when its transaction is aborted. It may also be deleted once
 ``/jobs/<id>/result`` exists, because the payload has then been used.
@@ -159,9 +160,9 @@ class Primary:
         epoch: The epoch in which this process is the primary.
         ack_timeout_s: Seconds to wait for the backup's ACK before aborting.
         on_step: Called with (step, transaction id) after each step of a transaction. It must return quickly.
-        expire_records: Whether to delete the records of old decided transactions. Pass False if a
-            committed record stands for work that is still to be done. The caller must then remove the
-            records itself.
+        expire_records: Whether to delete the records of old decided transactions. Without its record, a
+            write is neither read nor copied any more. Pass False if writes must last, or if a committed
+            record stands for work that is still to be done. The caller must then remove the records itself.
 
     Attributes:
         epoch: The latest known epoch of this primary. It is replaced when the backup changes.
@@ -426,7 +427,7 @@ class Primary:
         The read checks the epoch first, because a deposed primary may have missed later decisions.
 
         Returns:
-            The payload, or None if the transaction is unknown, undecided or aborted.
+            The payload, or None if the transaction is unknown, undecided or aborted, or its record is gone.
 
         Raises:
             Fenced: Another primary has taken over.

@@ -44,7 +44,10 @@ _LEFT_OUT = {
 _SECTIONS: list[tuple[str, str, list[Any]]] = [
     (
         "Outcomes of an operation",
-        "An operation returns if it took effect. Otherwise it raises `Refused` or `InDoubt`.",
+        (
+            "An operation that returns has taken effect. `Refused` means that it has not, and `InDoubt` "
+            "that the outcome is unknown."
+        ),
         [errors.Refused, errors.InDoubt],
     ),
     (

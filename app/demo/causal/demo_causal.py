@@ -310,7 +310,7 @@ def conflicting_writes_converge(group: ReplicaGroup) -> None:
     group.audit([day])
     if {group[index].state.values[day] for index in REPLICAS} == {friday}:
         group.say(
-            "Each replica has applied the same rule, so they agree. Monday is lost, and nobody tells A."
+            "The order of arrival does not count, so the replicas agree. Monday is lost, and nobody tells A."
         )
     else:
         group.stage.story.unexpected("Not every replica has kept Friday.")
