@@ -95,7 +95,8 @@ kubectl exec -it deployment/zk-app -- python3 demo_medium_primary_backup.py
 kubectl exec -it deployment/zk-app -- python3 demo_hard_quorum.py
 ```
 
-If `minikube start` refuses the Docker runtime, run `make deploy` instead, and continue with `kubectl exec`.
+If `minikube start` refuses the Docker runtime, or `docker build` fails with "404 page not found", run
+`make deploy` instead, and continue with `kubectl exec`.
 
 `make page` shows the cluster's web UI on http://localhost:8080. Before you deploy a later week, remove
 this deployment, its data and minikube's cluster:

@@ -13,7 +13,7 @@ from tests.conftest import ROOT
 from tests.docs.pages import PAGES as ALL_PAGES, blocks
 from tests.docs.test_commands import CLUSTER
 from tests.k8s.conftest import RUNNING
-from tests.k8s.fake_tool import FLAGS, understood
+from tests.k8s.fake_tool import CONTAINERD_ENGINE, FLAGS, understood
 from tests.k8s.manifests import K8S, built, containers, key, labels_of_pods, of_kind, workloads
 
 PAGES = ("README.md", "docs/guides/kubernetes.md")
@@ -33,6 +33,7 @@ kubectl exec -it deployment/zk-app -- python3 demo_hard_quorum.py
 kubectl port-forward svc/master-service 8080:80""".splitlines()
 KINDS = {"deployment": "Deployment", "statefulset": "StatefulSet", "svc": "Service"}
 OBJECTS = built()
+IMAGE = "docker.io/library/zk-app:latest"
 
 
 def lines_of(page):
@@ -90,20 +91,58 @@ def test_code_block_runs_when_pasted_whole(name, shell, tools):
     if shutil.which(shell) is None:
         pytest.skip(f"no {shell} on this machine")
     tools.install("minikube", "kubectl", "docker", "kind")
-    tools.cluster(images={"minikube": {"docker.io/library/zk-app:latest": "of a build before"}})
+    tools.cluster(images={"minikube": {IMAGE: "of a build before"}})
     typed(tools, BLOCKS[name], shell)
 
 
 def typed(tools, lines, shell="bash"):
     """Run the lines in a shell with the fake tools, and assert that they succeed."""
+    result = run_lines(tools, lines, shell, "-e")
+    assert result.returncode == 0, result.stderr
+
+
+def run_lines(tools, lines, *shell):
+    """Run the lines with this shell command and the fake tools, and return the ended process."""
     environ = {"PATH": f"{tools.bin}:{os.environ['PATH']}"}
     (clone := tools.folder / "clone").mkdir()  # a redirection must not overwrite a developer's own file
     written = re.findall(r">\s*(\S+)", " ".join(lines))
     for entry in ROOT.iterdir():
         if entry.name not in written:
             (clone / entry.name).symlink_to(entry)
-    result = ended(shell, "-e", input="\n".join(lines), env=environ, cwd=clone)
-    assert result.returncode == 0, result.stderr
+    return ended(*shell, input="\n".join(lines), env=environ, cwd=clone)
+
+
+@pytest.fixture
+def course_on_containerd(tools):
+    """The result of the course's commands up to the rollout, after a plain `minikube start`."""
+    tools.install("minikube", "kubectl", "docker")
+    tools.cluster(runtime=None, running=False)
+    deployment = NOTES[: NOTES.index("kubectl get pods -l app=zk-app")]
+    return run_lines(tools, ["minikube start", *deployment], "bash")
+
+
+def test_the_course_commands_start_no_worker_on_containerd(course_on_containerd):
+    assert re.search("(?s)experimental.*404 page not found.*timed out", course_on_containerd.stderr)
+
+
+@pytest.mark.parametrize("file", ["README.md", "homework/instructor/handout_texts.py"])
+def test_the_remedy_for_the_failed_build_starts_the_workers(file, course_on_containerd, tools):
+    text = (ROOT / file).read_text(encoding="utf-8")
+    symptom, target = re.search(r'`docker build` fails with "(.+?)", run\s`make (\w+)`', text).groups()
+    assert symptom in course_on_containerd.stderr
+    status, _, errors = tools.run(target, DOCKER_HOST=CONTAINERD_ENGINE)  # in the same terminal
+    assert status == 0, errors
+    assert IMAGE in tools.cluster()["images"]["minikube"]
+
+
+@pytest.mark.parametrize("runtime", ["docker", "containerd"])
+def test_the_upgrade_replaces_the_image_on_the_node(runtime, tools):
+    text = (ROOT / "docs/guides/kubernetes.md").read_text(encoding="utf-8")
+    section = text.partition("### Upgrade without make")[2].partition("\n### ")[0]
+    tools.install("minikube", "kubectl", "docker")
+    tools.cluster(runtime=runtime, images={"minikube": {IMAGE: "old"}})
+    typed(tools, re.findall(r"```sh\n(.*?)```", section, flags=re.S))
+    assert tools.cluster()["images"]["minikube"][IMAGE] != "old"
 
 
 def test_upgrade_applies_the_manifests_before_restarting_workers():

@@ -64,7 +64,7 @@ def test_unreachable_zk_hosts_gets_the_advice_to_unset_it(tools):  # noqa: F811
         ("minikube kubectl docker", NO_RIGHT, "Docker", "sudo usermod -aG docker"),
         ("kubectl docker", {}, "minikube", "https://minikube.sigs.k8s.io"),
         ("minikube docker", {}, "kubectl", "https://kubernetes.io"),
-        ("minikube kubectl", {"runtime": "containerd"}, "minikube", "start --container-runtime=docker"),
+        ("minikube kubectl", {"runtime": "containerd"}, "minikube", "image build --all -t zk-app:latest ."),
         ("minikube kubectl docker", {"running": False}, "minikube", "minikube -p minikube start"),
         ("minikube kubectl docker", {"paused": True}, "minikube", "minikube -p minikube unpause"),
     ],
