@@ -15,11 +15,12 @@ The grader also uses five replicas, where R and W are 3.
 
 Your code must keep this guarantee: the register is linearizable. Every
 operation appears to take effect at one instant between its call and its
-response. Writes that overlap in time may therefore count in either order, but
-all clients must see the same order. Once a write of a value has completed, or
-a read has returned that value, no read that begins later may return an older
-value. A write that is in doubt may take effect later, or never. (A write is in
-doubt if its client never learned the outcome, for example after a timeout.)
+response, and a read returns the value of the last write that took effect
+before it. Writes that overlap in time may count in either order, but all
+clients must see the same order. Once a read has returned a value, no read that
+begins later may return an older value. A write is in doubt if its client never
+learned the outcome, for example after a timeout. Such a write may take effect
+at any time after its call, or never.
 
 Write the functions `newest`, `next_version`, `adopts` and `needs_write_back`.
 They must work for any number of replies. They use two types:

@@ -220,7 +220,6 @@ def test_write_with_fewer_than_w_acks_is_in_doubt_and_can_roll_forward(participa
     assert values_of_all_quorums(participants) == {b"v2"}
 
 
-@pytest.mark.usefixtures("no_hedging")
 def doubt_of(participants, operation):
     """Return the message of an operation that loses all hosts but the first while it stores its value."""
     replicas = participants.replicas()
@@ -247,6 +246,7 @@ def test_rolling_forward_in_doubt_says_to_try_again(participants):
     assert "try again" in doubt_of(participants, lambda register: register.roll_forward(doubtful))
 
 
+@pytest.mark.usefixtures("no_hedging")
 def test_rolling_forward_a_superseded_write_changes_nothing(participants):
     participants.register().write(b"v1")
     doubtful = write_reaching_only(participants, 2)
