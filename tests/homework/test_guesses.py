@@ -114,10 +114,10 @@ def messages_of(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(collect, "open_containers", lambda _: nullcontext(FakeRunner()))
     monkeypatch.setattr(collect.grade_export, "similarity_lines", lambda _: [])
 
-    def run(files, text):
+    def run(files, text, *options):
         Path("class.zip").write_bytes(zipped(files))
         Path("sheet.csv").write_text(text, encoding="utf-8")
-        assert collect.main(["class.zip", "--only", "quorum", "--sheet", "sheet.csv"]) == 0
+        assert collect.main(["class.zip", "--only", "quorum", "--sheet", "sheet.csv", *options]) == 0
         return capsys.readouterr().err
 
     return run
@@ -148,7 +148,19 @@ def test_the_plan_asks_nothing_if_all_authors_are_on_the_sheet(messages_of):
     ],
 )
 def test_a_request_is_repeated_after_the_grading(files, layout, request_, messages_of):
-    assert request_ in messages_of(files, sheet(*layout)).partition("Import it into your platform")[2]
+    assert request_ in messages_of(files, sheet(*layout)).partition("only after you have checked")[2]
+
+
+def test_the_import_has_no_condition_if_there_is_nothing_to_check(messages_of):
+    text = sheet("Name,Grade", "{name},")
+    messages = messages_of({"Bob Birch/quorum.py": "50"}, text, "--points", "20")
+    assert "Import it into your platform.\n" in messages
+
+
+def test_the_plan_shows_the_author_beside_the_student_who_gets_the_grade(messages_of):
+    files = joint_submission("Alice Alder\n    :sid: '9001'\n    :email: aalder@example.edu")
+    text = sheet("Name,SID,Buddy email,Grade", "{name},900{n},{partner[login]}@example.edu,")
+    assert "; by Alice Alder -> " in messages_of(files, text)
 
 
 @pytest.mark.parametrize(
