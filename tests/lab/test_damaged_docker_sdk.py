@@ -46,8 +46,11 @@ def test_the_advice_needs_no_activated_environment(version, tmp_path):
     ]
 
 
-def test_pytest_needs_no_sdk_for_tests_that_it_ignores(tmp_path):
+@pytest.mark.parametrize(
+    "option", ["--ignore=tests/k8s", "--ignore-glob=*/k8s/*", "--continue-on-collection-errors"]
+)
+def test_pytest_needs_no_sdk_for_tests_that_it_may_leave_out(option, tmp_path):
     (tmp_path / "docker.py").write_text(f"raise {ERRORS['Python 3.11']}", encoding="utf-8")
     environment = surroundings() | {"PYTHONPATH": str(tmp_path)}
-    options = ("--collect-only", "--ignore=tests/k8s", "--ignore-glob=tests/*")
-    assert python("-m", "pytest", *options, env=environment).returncode == pytest.ExitCode.NO_TESTS_COLLECTED
+    options = ("--collect-only", option, "-o", "python_files=test_quorum_rules.py")  # one file is quicker
+    assert python("-m", "pytest", *options, env=environment).returncode == pytest.ExitCode.OK
