@@ -139,7 +139,7 @@ REFUSED = _rows("""
     phases = ("count")
 # reserved phase -> rename
     phases = ("count", "result")
-# repeated phase -> rename
+# repeated phase -> rename.*a job for each round
     phases = ("count", "count")
 # no dot -> check.. must return
     def check(self, source): return "txt"
