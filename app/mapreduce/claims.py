@@ -185,7 +185,7 @@ class Claims:
         zk.commit(leaving, zk.Deadline(zk.STEP_S))
 
     def store(self, claim: Claim, done: Done) -> None:
-        """The result, if the task is still ours: then it counts, and else it is dropped."""
+        """Record the result ``done`` if this worker still holds ``claim``. Otherwise discard the result."""
         task = self._job_id, claim.phase, claim.index
         storing = self._client.transaction()
         storing.check(paths.task(*task), claim.version)

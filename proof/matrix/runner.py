@@ -61,7 +61,7 @@ class WorkloadClients:
         choose = random.Random(f"{self._seed} {client}")
         while time.monotonic() < until_s:
             with suppress(*OPERATION_ERRORS):  # already recorded as refused or unknown, if it started at all
-                # During maim() only the writer writes, so that the others read a partial write.
+                # During interrupt_write() only the writer writes, so that the others read a partial write.
                 writes = client in self.writers and choose.random() < 0.5
                 if client == schedule.WRITER if self._is_interrupted else writes:
                     self._write(client)

@@ -3,13 +3,15 @@
 import io
 import tempfile
 import zipfile
+from contextlib import nullcontext
 from pathlib import Path
 
 from homework.grading.result import Counterexample, FunctionResult, Result, StepResult
+from homework.instructor import collect
 from homework.instructor.batch_grading import Outcome
 from homework.instructor.grade_export import filled_gradebook
 from homework.instructor.gradebook_columns import Choices
-from homework.instructor.grading_plan import make_plan
+from homework.instructor.grading_plan import describe, make_plan
 
 MOODLE = (
     'Identifier,"Full name",Group,Grade,"Maximum Grade","Last modified (grade)","Feedback comments"\r\n'
@@ -69,6 +71,14 @@ class FakeRunner:
         pass
 
 
+def use_fake_grader(monkeypatch, folder):
+    """Make ``collect`` work in this folder, and grade with a FakeRunner."""
+    monkeypatch.chdir(folder)
+    monkeypatch.setattr(collect, "project_files", lambda _: {})
+    monkeypatch.setattr(collect, "open_containers", lambda _: nullcontext(FakeRunner()))
+    monkeypatch.setattr(collect.grade_export, "similarity_lines", lambda _: [])
+
+
 def plan_and_fill(scores, sheet, **choices):
     """Return the plan and the graded sheet, given the score of each folder and the bytes of the sheet."""
     files = {f"{folder}/quorum.py": str(score) for folder, score in scores.items()}
@@ -81,3 +91,12 @@ def plan_and_fill(scores, sheet, **choices):
             Outcome(task, Result.model_validate_json(FakeRunner().run(task, ""))) for task in plan.tasks
         ]
     return plan, filled_gradebook(plan, plan.gradebook, outcomes)
+
+
+def plan_lines(scores, text, **choices):
+    """Return the lines of the plan, given the score of each folder and the text of the sheet."""
+    return list(describe(plan_and_fill(scores, text.encode(), **choices)[0]))
+
+
+def plan_text(scores, text, **choices):
+    return "\n".join(plan_lines(scores, text, **choices))

@@ -10,14 +10,13 @@ import random
 import re
 import unicodedata
 import zipfile
-from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 import pytest
 
 from homework.instructor import collect
-from tests.homework.classes import FakeRunner, zipped
+from tests.homework.classes import use_fake_grader, zipped
 from tests.slow_cases import slow_if
 
 FIRST_NAMES = [
@@ -146,10 +145,7 @@ def sheet_of(layout, students):
 
 @pytest.fixture(autouse=True)
 def fake_grader(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(collect, "project_files", lambda _: {})
-    monkeypatch.setattr(collect, "open_containers", lambda _: nullcontext(FakeRunner()))
-    monkeypatch.setattr(collect.grade_export, "similarity_lines", lambda _: [])
+    use_fake_grader(monkeypatch, tmp_path)
 
 
 def run(files, *options):

@@ -1,21 +1,15 @@
 """These tests check that the plan shows what it has guessed, and that the instructor can overrule it."""
 
-from contextlib import nullcontext
 from decimal import Decimal
 from pathlib import Path
 
 import pytest
 
 from homework.instructor import PlanError, collect
-from homework.instructor.grading_plan import describe
-from tests.homework.classes import CANVAS, MOODLE, ONE, FakeRunner, plan_and_fill, zipped
+from tests.homework.classes import CANVAS, MOODLE, ONE, plan_text, use_fake_grader, zipped
 from tests.homework.test_own_sheets import assert_graded, filled, folders, sheet
 
 MOODLE_FOLDER = "{name}_700{n}_assignsubmission_file"
-
-
-def plan_text(scores, text, **choices):
-    return "\n".join(describe(plan_and_fill(scores, text.encode(), **choices)[0]))
 
 
 # Each sheet has the course's maximum in its last column.
@@ -83,7 +77,7 @@ PARTNERS = [
 @pytest.mark.parametrize(("folder", "headings", "row"), PARTNERS)
 def test_the_plan_names_a_matched_column_of_partners_in_any_language(folder, headings, row, heading):
     plan = plan_text(folders(folder), sheet(headings.format(heading), row))
-    assert f'match the column "{heading}", but most of its names are in a second row' in plan
+    assert f'match the column "{heading}", but most of its names are in another row' in plan
 
 
 def test_a_moodle_archive_is_graded_after_the_partners_are_removed():
@@ -93,7 +87,7 @@ def test_a_moodle_archive_is_graded_after_the_partners_are_removed():
 @pytest.mark.parametrize("folder", ["{last}_10{n}", "10{n}", "{login}"])
 def test_the_plan_does_not_ask_about_partners_that_no_folder_matches(folder):
     text = sheet("Name,ID,Login,Buddy,Grade", "{name},10{n},{login},{partner[name]},")
-    assert "second row" not in plan_text(folders(folder), text)
+    assert "another row" not in plan_text(folders(folder), text)
 
 
 def test_the_dates_of_a_worksheet_are_not_taken_for_the_names_of_its_groups():
@@ -103,16 +97,13 @@ def test_the_dates_of_a_worksheet_are_not_taken_for_the_names_of_its_groups():
         '"Participant 12","Bob Birch","Group 2",,20.00,"Tuesday, 1 December 2026, 9:15 AM"\n'
     )
     scores = {"Group 1_7_assignsubmission_file": 50, "Group 2_8_assignsubmission_file": 75}
-    assert "second row" not in plan_text(scores, text)
+    assert "another row" not in plan_text(scores, text)
 
 
 @pytest.fixture
 def messages_of(tmp_path, monkeypatch, capsys):
     """Provide a function that runs the whole command with a fake grader, and returns its messages."""
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(collect, "project_files", lambda _: {})
-    monkeypatch.setattr(collect, "open_containers", lambda _: nullcontext(FakeRunner()))
-    monkeypatch.setattr(collect.grade_export, "similarity_lines", lambda _: [])
+    use_fake_grader(monkeypatch, tmp_path)
 
     def run(files, text, *options):
         Path("class.zip").write_bytes(zipped(files))
@@ -143,7 +134,7 @@ def test_the_plan_asks_nothing_if_all_authors_are_on_the_sheet(messages_of):
     ("files", "layout", "request_"),
     [
         (joint_submission("Alice Alder", "Bobby Birch"), ("Name,Grade", "{name},"), "authors of"),
-        ({"Bob/quorum.py": "50"}, ("Name,Buddy,Grade", "{name},{partner[first]},"), "second row"),
+        ({"Bob/quorum.py": "50"}, ("Name,Buddy,Grade", "{name},{partner[first]},"), "another row"),
         ({"Bob Birch/quorum.py": "50"}, ("Name,Grade,Max", "{name},,20"), "from the column"),
     ],
 )

@@ -8,8 +8,7 @@ import pytest
 from homework.instructor import PlanError
 from homework.instructor.gradebook_columns import Choices, read_gradebook
 from homework.instructor.gradebook_csv import parse_sheet
-from homework.instructor.grading_plan import describe
-from tests.homework.classes import plan_and_fill
+from tests.homework.classes import plan_and_fill, plan_lines
 
 NAMES = [("Alice", "Alder"), ("Bob", "Birch"), ("Carol", "Cedar"), ("Dan", "Dogwood")]
 PEOPLE = [
@@ -187,10 +186,6 @@ def test_a_team_in_a_merged_cell_is_refused(folder, cell):
 def test_a_tutor_may_grade_half_of_a_sheet_with_a_row_for_each_team(layout):
     lines = filled({"team_1": 10, "team_2": 50}, sheet(*layout)).splitlines()
     assert lines == sheet(*layout, 100).splitlines()[:3] + sheet(*layout).splitlines()[3:]
-
-
-def plan_lines(scores, text):
-    return list(describe(plan_and_fill(scores, text.encode())[0]))
 
 
 NAMING_RULES = [
