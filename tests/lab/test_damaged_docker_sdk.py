@@ -53,4 +53,4 @@ def test_pytest_needs_no_sdk_for_tests_that_it_may_leave_out(option, tmp_path):
     (tmp_path / "docker.py").write_text(f"raise {ERRORS['Python 3.11']}", encoding="utf-8")
     environment = surroundings() | {"PYTHONPATH": str(tmp_path)}
     options = ("--collect-only", option, "-o", "python_files=test_quorum_rules.py")  # one file is quicker
-    assert python("-m", "pytest", *options, env=environment).returncode == pytest.ExitCode.OK
+    assert "<Module test_quorum_rules.py>" in python("-m", "pytest", *options, env=environment).stdout
