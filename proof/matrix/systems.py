@@ -8,7 +8,7 @@ Each system has its own sessions and links, and all systems have the same method
   has two, and in primary-backup each transaction is a key.
 - ``write`` and ``read`` perform an operation. Without a result they raise an error from ``OPERATION_ERRORS``.
 - ``victims`` translates the schedule's replica numbers into this system's fault targets.
-- ``maimed`` returns the targets to cut when the writer should reach only some replicas.
+- ``interrupt_targets`` returns the targets to cut when the writer should reach only some replicas.
 """
 
 import os
