@@ -53,6 +53,11 @@ def test_the_title_of_a_calculated_total_is_refused(heading):
     assert_refused("no columns", heading, column="Total")
 
 
+@pytest.mark.parametrize("scale", ["20", "20 Letter", "20 Complete/Incomplete", "0 Text"])
+def test_the_title_of_a_blackboard_column_with_an_unknown_scale_is_refused(scale):
+    assert_refused("no columns", f"Quorum [Total Pts: {scale}] |7002", column="Quorum")
+
+
 @each_platform
 def test_a_title_does_not_choose_the_column_for_comments(heading):
     assert_refused("--feedback-column", "Grade", heading.format("Essay"), feedback_column="Essay")
