@@ -47,10 +47,13 @@ def test_the_advice_needs_no_activated_environment(version, tmp_path):
 
 
 @pytest.mark.parametrize(
-    "option", ["--ignore=tests/k8s", "--ignore-glob=*/k8s/*", "--continue-on-collection-errors"]
+    ("option", "status"),
+    [("--ignore=tests/k8s", 0), ("--ignore-glob=*/k8s/*", 0), ("--continue-on-collection-errors", 1)],
 )
-def test_pytest_needs_no_sdk_for_tests_that_it_may_leave_out(option, tmp_path):
+def test_pytest_needs_no_sdk_for_tests_that_it_may_leave_out(option, status, tmp_path):
     (tmp_path / "docker.py").write_text(f"raise {ERRORS['Python 3.11']}", encoding="utf-8")
     environment = surroundings() | {"PYTHONPATH": str(tmp_path)}
     options = ("--collect-only", option, "-o", "python_files=test_quorum_rules.py")  # one file is quicker
-    assert "<Module test_quorum_rules.py>" in python("-m", "pytest", *options, env=environment).stdout
+    process = python("-m", "pytest", *options, env=environment)
+    assert process.returncode == status
+    assert "<Module test_quorum_rules.py>" in process.stdout
