@@ -1,5 +1,6 @@
 """These tests check how --column finds its column, and what the error says if it finds none."""
 
+import random
 from decimal import Decimal
 
 import pytest
@@ -28,6 +29,18 @@ def assert_refused(cause, *headings, **choices):
 def test_the_title_of_an_assignment_chooses_its_column(heading, title):
     headings = ",".join(["Login", *map(heading.format, [f"{title}0", title, f"Late {title}"])])
     assert_graded("{login}", headings, "{login},,{grade},", MAXIMA[heading], column=title.lower())
+
+
+@each_platform
+@pytest.mark.parametrize("seed", range(10))
+def test_a_title_fills_only_its_own_column_of_a_generated_export(heading, seed):
+    choose = random.Random(seed)
+    endings = ("", " 1", " 10", " (1)", " [late]", ": part 2", " Points")
+    titles = choose.sample([word + ending for word in ("HW", "Übung") for ending in endings], 8)
+    wanted = choose.choice(titles)
+    headings = ",".join(["Login", *map(heading.format, titles)])
+    cells = ["{grade}" if title == wanted else choose.choice(["", "7"]) for title in titles]
+    assert_graded("{login}", headings, ",".join(["{login}", *cells]), MAXIMA[heading], column=wanted)
 
 
 @each_platform
