@@ -2,7 +2,7 @@
 
 The primary acknowledges a write only when two disks have the payload. The protocol guarantees four things:
 
-- An acknowledged write is on two disks, and survives the loss of the primary while its znodes exist.
+- An acknowledged write is on two disks, and survives the loss of the primary while the write's znodes exist.
 - A refused write is never stored.
 - A request that is sent twice is stored once.
 - A deposed primary cannot decide anything. It is *fenced*.
