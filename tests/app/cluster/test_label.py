@@ -32,9 +32,14 @@ def api(accounts):
 
 
 def pod_of(api, account=None):
-    return OwnPod(
-        "zk-app-1", KubernetesSettings("127.0.0.1", api.server_port, "class"), account or api.folder
-    )
+    return OwnPod("zk-app-1", KubernetesSettings(*api.server_address, "class"), account or api.folder)
+
+
+def test_the_fake_api_starts_without_a_lookup_of_its_host_name(accounts, monkeypatch):
+    lookups = []
+    monkeypatch.setattr("socket.getfqdn", lookups.append)
+    serving(accounts, "complete").close()
+    assert lookups == []
 
 
 def test_the_label_follows_the_role_and_is_not_sent_again(api):

@@ -9,7 +9,8 @@ import shutil
 import ssl
 import sys
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
 
 from tests.k8s.containers import certificates
 from tests.k8s.manifests import K8S, find, read
@@ -21,7 +22,7 @@ MOUNTED_AT = "/var/run/secrets/kubernetes.io/serviceaccount"
 _VERBS = {"GET": "get", "PATCH": "patch", "PUT": "update", "DELETE": "delete", "POST": "create"}
 
 
-class Api(ThreadingHTTPServer):
+class Api(ThreadingTCPServer):  # an HTTPServer looks up its host name, which can take half a minute on macOS
     """A fake API server that listens on ``address`` until :meth:`close` is called.
 
     Args:
@@ -34,6 +35,8 @@ class Api(ThreadingHTTPServer):
         denied: The requests that were refused.
         allowed: The (resource, verb) pairs that k8s/rbac.yaml allows.
     """
+
+    daemon_threads = True
 
     def __init__(self, address, folder, kind="complete", address_in_certificate=None):
         require_program("openssl")  # before there is a socket to close
