@@ -24,6 +24,7 @@ _TOGETHER = {
         "tests/app/demo/test_narration.py",
         "tests/app/demo/test_on_real_servers.py",
         "tests/app/demo/test_traces.py",
+        "tests/app/demo/test_without_the_lab.py",
         "tests/lab/simulated/test_differential.py",
         "tests/app/zookeeper/test_ipv6.py",
         "tests/app/zookeeper/test_link.py",

@@ -22,3 +22,8 @@ FOR_EXERCISES = (*FOR_TOURS, "docs/exercises")
 FOR_SIMULATION = (*FOR_TOURS, "proof", "docs/examples")
 FOR_GRADING = (*FOR_TOURS, "proof", "homework", "docs/examples")
 FOR_BROWSER = (*FOR_GRADING, "docs/exercises", "browser/runtime")
+
+
+def has_lab() -> bool:
+    """Return whether this copy has the package ``lab`` and its commands, which the image lacks."""
+    return (TOP / "lab").is_dir()

@@ -16,7 +16,7 @@ from typing import Any, Generic, NoReturn, TextIO
 import eventlet
 
 from app._old_names import OldNames, old_keywords
-from app._project.folders import TOP
+from app._project.folders import TOP, has_lab
 from app._project.protocols import PROTOCOLS
 from app.checker.history import History, Recorder
 from app.checker.success_rate import require_enough_successes
@@ -469,7 +469,7 @@ class DemoRun:
             )
         if options.history is not None and options.history != STANDARD_OUTPUT and in_a_pod():
             self._story.note(pod_file_notice("history", options.history, os.environ))
-        if verdict.outcome == "held" and judged.operations and self._demo.world and not in_a_pod():
+        if verdict.outcome == "held" and judged.operations and self._demo.world and has_lab():
             simulate_command = command_hint("simulate", f"--workload {self._demo.world}")
             self._story.note("One run can miss a rare bug. To check hundreds of simulated runs, use:")
             self._story.command(simulate_command)
@@ -486,7 +486,7 @@ def restart_in_simulation(seed: int) -> None:
     Raises:
         BadSettingError: The simulation is not installed, as in a pod.
     """
-    if not (TOP / "lab").is_dir():
+    if not has_lab():
         raise BadSettingError("this image has no simulation: use --simulated in a clone of the project")
     # -P keeps Python from importing another folder named "lab" from the working directory.
     restart_reproducibly("-P", "-m", "lab.simulated", str(seed), *sys.argv, PYTHONPATH=python_path(TOP))
