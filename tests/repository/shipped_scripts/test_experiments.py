@@ -176,6 +176,13 @@ def test_the_roles_print_the_ack_in_the_order_of_its_messages(run):
     assert re.search(expected, first_step, re.S), first_step
 
 
+@pytest.mark.zookeeper(seeds=40)
+def test_the_two_masters_of_step_5_overlap_so_that_a_set_is_refused(run):
+    fifth_step = "\n".join(lines_of(run, EASY)).split("\n\n")[5]
+
+    assert fifth_step.count("its set was refused") == 1
+
+
 def test_each_watch_prints_the_update_when_its_worker_is_connected(run):
     steps = "\n".join(lines_of(run, EASY)).split("\n\n")
 

@@ -12,6 +12,7 @@ import pytest
 
 from tests.commands import ROOT, python
 from tests.conftest import nobody_listens
+from tests.prerequisites import require_program
 
 SCRIPTS = {"easy": "demo_easy_eventual", "medium": "demo_medium_primary_backup", "hard": "demo_hard_quorum"}
 
@@ -167,7 +168,20 @@ def test_an_unreachable_server_gets_one_line(run_alone):
 
 def test_the_advice_for_a_wrong_address_is_to_unset_it(run_alone):
     """`make demo` uses ZK_HOSTS too, so it would fail in the same way."""
+    require_program("make")
     assert "unset them and run `make demo`" in run_alone(ZK_HOSTS="127.0.0.1:port").stderr
+
+
+def test_without_make_the_advice_names_no_command(run_alone, tmp_path):
+    process = run_alone(ZK_HOSTS="127.0.0.1:port", PATH=str(tmp_path))
+
+    assert process.stderr.endswith("check ZK_HOSTS and ZK_AUTH\n")
+
+
+def test_the_advice_for_an_eventlet_that_is_too_old_is_to_upgrade_it(script, tmp_path):
+    (tmp_path / "eventlet.py").write_text("import imp_of_an_older_python", encoding="utf-8")
+
+    assert "`pip install -U kazoo eventlet`" in python(f"{script}.py", cwd=tmp_path).stderr
 
 
 def test_a_malformed_address_gets_one_line(run_alone):
