@@ -7,24 +7,20 @@ import tomllib
 import pytest
 
 from browser.build import _course_files, chapters, levels, model_examples, pages, steps
-from tests.commands import ROOT
-from tests.released import distinct
+from tests.released import HERE, files_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-COURSES = distinct(
-    sorted(ROOT.glob("tests/released/*/course")),
-    lambda folder: {file.name: file.read_bytes() for file in folder.iterdir()},
-)
+RELEASES_WITH_CHANGES = sorted({file.parents[1].name for file in HERE.glob("*/course/*.toml")})
 
 
-@pytest.mark.parametrize("course", COURSES, ids=lambda folder: folder.parent.name)
+@pytest.mark.parametrize("release", RELEASES_WITH_CHANGES)
 def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
-    course, built_site, tmp_path, monkeypatch, capsys
+    release, built_site, tmp_path, monkeypatch, capsys
 ):
     """The levels that have not changed come from the cache that ``built_site`` has filled."""
-    monkeypatch.setattr(_course_files, "CHAPTERS_FILE", course / "chapters.toml")
-    monkeypatch.setattr(_course_files, "LEVELS_FILE", course / "levels.toml")
+    monkeypatch.setattr(_course_files, "CHAPTERS_FILE", files_of(release)["course/chapters.toml"])
+    monkeypatch.setattr(_course_files, "LEVELS_FILE", files_of(release)["course/levels.toml"])
     monkeypatch.setattr(chapters, "lessons", dict)  # a course module does not depend on the two files
     levels.write_levels(tmp_path)
     steps.write_recordings(tmp_path)
@@ -32,7 +28,7 @@ def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
     assert model_examples.examples()
 
     def listed(name):
-        return tomllib.loads((course / f"{name}s.toml").read_text(encoding="utf-8"))[name]
+        return tomllib.loads(files_of(release)[f"course/{name}s.toml"].read_text(encoding="utf-8"))[name]
 
     def quoted(tables):
         return {table["id"]: table.get("code", {}).get("line") for table in tables}

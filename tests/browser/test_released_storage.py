@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.browser.pages import block_python
-from tests.released import HERE, RELEASES, distinct
+from tests.released import RELEASES, distinct, files_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -15,7 +15,7 @@ NEWLY_FINISHED = {"14.0": 3}
 
 def sample_of(release):
     """Return what a release's site has stored and shown, and how many more parts are finished now."""
-    sample = json.loads((HERE / release / "site_storage.json").read_bytes())
+    sample = json.loads(files_of(release)["site_storage.json"].read_bytes())
     del sample["commit"]  # it only says where the sample comes from
     return sample | {"newly_finished": NEWLY_FINISHED.get(release, 0)}
 

@@ -21,6 +21,12 @@ def recorded(release):
     return json.loads((HERE / release / "store.json").read_text(encoding="utf-8"))
 
 
+def files_of(release):
+    """Return a release's recorded files by name. A file that has not changed is in an earlier folder."""
+    folders = [HERE / earlier for earlier in RELEASES if earlier <= release]
+    return {file.relative_to(folder).as_posix(): file for folder in folders for file in folder.rglob("*.*")}
+
+
 def distinct(cases, input_of):
     """Return the cases without those that repeat an earlier one, so that an identical input is tested once.
 

@@ -11,7 +11,6 @@ import json
 import os
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
@@ -32,7 +31,7 @@ from lab.cleanup_guard import GuardedDirectory
 from lab.console import print_to_stderr
 from lab.workers import Workers
 from tests.app.worker.conftest import Cluster
-from tests.released import HERE, causal_store, job_in, text_of
+from tests.released import HERE, causal_store, files_of, job_in, text_of
 from tests.released.commits import extract_commit
 
 # These are calls of the course notes' functions on a client, as a student makes them.
@@ -107,20 +106,32 @@ def main():
     with GuardedDirectory() as directory, tempfile.TemporaryDirectory() as code:
         extract_commit(options.commit, code)
         store = recorded(Path(code), os.environ["ZK_HOSTS"], directory)
-        folder = HERE / options.version
-        folder.mkdir(exist_ok=True)
-        if Path(code, "app", "trace").is_dir():  # traces and the grading cache exist since 13.0
-            record_traces(Path(code), folder)
-            record_grading(Path(code), folder, store["programs"]["homework/quorum.py"])
-        if Path(code, "lab", "scenarios").is_dir():  # since 14.0
-            record_scenarios(Path(code), folder)
-        if Path(code, "browser", "course").is_dir():
-            record_course(Path(code), folder)
-        if (roles := Path(code, "docs", "examples", "roles.py")).is_file():  # since 16.0
-            folder.joinpath("examples").mkdir(exist_ok=True)
-            shutil.copy(roles, folder / "examples" / f"{roles.name}.txt")  # the suffix keeps formatters away
-    folder.joinpath("store.json").write_text(json.dumps(store, separators=(",", ":")) + "\n")
+        save(options.version, dict(recordings(Path(code), store)))
     return 0
+
+
+def save(release, files):
+    """Write the files, given as bytes by name, except those that the release inherits from an earlier one."""
+    inherited = {file.read_bytes() for file in files_of(release).values()}
+    for name, content in files.items():
+        if content not in inherited:
+            (HERE / release / name).parent.mkdir(parents=True, exist_ok=True)
+            (HERE / release / name).write_bytes(content)
+
+
+def recordings(code, store):
+    """Yield the name and the bytes of each file that is recorded of a release."""
+    yield "store.json", json.dumps(store, separators=(",", ":")).encode() + b"\n"
+    if (code / "app" / "trace").is_dir():  # traces and the grading cache exist since 13.0
+        yield from traces(code)
+        yield from grading_cache(code, store["programs"]["homework/quorum.py"])
+    if (code / "lab" / "scenarios").is_dir():  # scenarios and the course site's files exist since 14.0
+        for name in SCENARIOS:  # one of each protocol, with the release's output and verdict
+            yield f"scenarios/{Path(name).name}", ran(code, "-c", TRANSCRIPT, name).encode()
+        for name in ("course/chapters.toml", "course/levels.toml"):  # an instructor edits these
+            yield name, (code / "browser" / name).read_bytes()
+    if (roles := code / "docs" / "examples" / "roles.py").is_file():  # since 16.0
+        yield "examples/roles.py.txt", roles.read_bytes()  # the suffix keeps formatters away
 
 
 def recorded(code, hosts, den):
@@ -176,32 +187,17 @@ def histories(code):
     }
 
 
-def record_traces(code, folder):
-    """Save a short trace of each of the release's demos."""
+def traces(code):
+    """Yield the name and the bytes of a short trace of each of the release's demos."""
     few = ("--simulated", "--seed", "5", "--operations", "4", "--trace", "-")
     for demo in [*sorted(code.glob("demo_*.py")), *code.glob("app/demo/causal/demo_causal.py")]:
         program = [demo.name] if demo.parent == code else ["-m", "app.demo.causal"]
         trace = ran(code, *program, *few).encode()
-        folder.joinpath(f"{demo.stem}.trace.gz").write_bytes(gzip.compress(trace, mtime=0))
+        yield f"{demo.stem}.trace.gz", gzip.compress(trace, mtime=0)
 
 
-def record_scenarios(code, folder):
-    """Save a scenario file of each protocol, with the output and the verdict that the release gives it."""
-    folder.joinpath("scenarios").mkdir(exist_ok=True)
-    for name in SCENARIOS:
-        text = ran(code, "-c", TRANSCRIPT, name)
-        folder.joinpath("scenarios", Path(name).name).write_text(text, encoding="utf-8")
-
-
-def record_course(code, folder):
-    """Save the files that an instructor edits to change the course site."""
-    folder.joinpath("course").mkdir(exist_ok=True)
-    for name in ("chapters.toml", "levels.toml"):
-        shutil.copy(code / "browser" / "course" / name, folder / "course")
-
-
-def record_grading(code, folder, answer):
-    """Grade a right and an untouched submission with the release, and save its cache of results."""
+def grading_cache(code, answer):
+    """Grade a right and an untouched submission with the release, and yield the files of its cache."""
     with tempfile.TemporaryDirectory() as work:
         submissions = {"right": answer, "untouched": (code / "homework" / "quorum.py").read_text()}
         for student, program in submissions.items():
@@ -209,7 +205,8 @@ def record_grading(code, folder, answer):
             Path(work, "class", student, "quorum.py").write_text(program)
         options = ("--only", "quorum", "--no-container", "--results", f"{work}/results")
         ran(code, "-m", "homework", "collect", f"{work}/class", *options)
-        shutil.copytree(Path(work, "results", "cache"), folder / "grading_cache", dirs_exist_ok=True)
+        for file in Path(work, "results", "cache").iterdir():
+            yield f"grading_cache/{file.name}", file.read_bytes()
 
 
 def ran(code, *arguments):

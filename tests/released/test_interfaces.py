@@ -6,7 +6,6 @@ import pytest
 
 from tests.commands import python, surroundings
 from tests.prerequisites import require_program
-from tests.released import RELEASES
 from tests.released.interfaces import RECORDS
 from tests.released.interfaces.layout import record_text
 from tests.released.interfaces.signatures import accepts_all_calls
@@ -85,10 +84,6 @@ def test_the_interfaces_of_a_release_still_exist(release, check):
 def test_the_check_reports_a_loss_in_every_section(check):
     assert [loss for loss in LOSSES if f"invented: {loss}: " not in check.stdout] == []
     assert check.returncode == 1
-
-
-def test_every_release_since_11_0_has_a_record():
-    assert RELEASES[RELEASES.index("11.0") :] == RECORDED
 
 
 def test_the_layout_of_a_record_keeps_its_content():

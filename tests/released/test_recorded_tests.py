@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from tests.commands import ROOT, python, surroundings
-from tests.released import HERE, RELEASES, distinct, recorded
+from tests.released import RELEASES, distinct, files_of, recorded
 
 FILES = [
     (release, name)
@@ -28,8 +28,8 @@ def files_for(release, name):
     """Return the recorded test file and the release's examples that it names, as texts by file name."""
     program = recorded(release)["programs"][name]
     files = {"test_recorded.py": program}
-    for example in HERE.glob(f"{release}/examples/*.py.txt"):
-        if example.name.removesuffix(".py.txt") in program:
+    for example in files_of(release).values():
+        if example.match("examples/*.py.txt") and example.name.removesuffix(".py.txt") in program:
             files[example.stem] = example.read_text(encoding="utf-8")
     return files
 

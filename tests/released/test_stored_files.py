@@ -3,7 +3,7 @@
 import gzip
 import json
 import re
-from pathlib import Path
+from itertools import pairwise
 
 import pytest
 
@@ -11,7 +11,7 @@ from app.trace.reader import read_trace
 from app.viewer import replay_data
 from homework.instructor.batch_grading import Cache
 from lab.scenarios import Scenario, transcript
-from tests.released import HERE, RELEASES, distinct
+from tests.released import HERE, RELEASES, files_of
 
 TRACES = sorted(HERE.glob("*/*.trace.gz"))
 SCENARIOS = sorted(HERE.glob("*/scenarios/*.txt"))
@@ -22,30 +22,27 @@ def name_of(file):
     return str(file.relative_to(HERE))[:40]
 
 
-def releases_of(files):
-    return {file.relative_to(HERE).parts[0] for file in files}
+@pytest.mark.parametrize(
+    ("files", "since"), [(TRACES, "13.0"), (CACHED_RESULTS, "13.0"), (SCENARIOS, "14.0")]
+)
+def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it(files, since):
+    assert files[0].is_relative_to(HERE / since)
 
 
-def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it():
-    since_14 = set(RELEASES[RELEASES.index("14.0") :])
-    assert releases_of(TRACES) >= {"13.0", *since_14}
-    assert releases_of(CACHED_RESULTS) >= {"13.0", *since_14}
-    assert releases_of(SCENARIOS) >= since_14
+def test_no_release_stores_a_copy_of_a_file_that_it_inherits():
+    for previous, release in pairwise(RELEASES):
+        inherited = {file.read_bytes() for file in files_of(previous).values()}
+        assert [file for file in (HERE / release).rglob("[!.]*.*") if file.read_bytes() in inherited] == []
 
 
-@pytest.mark.parametrize("name", ["course/chapters.toml", "course/levels.toml", "site_storage.json"])
-def test_the_files_of_the_site_are_recorded_since_14_0(name):
-    assert releases_of(HERE.glob(f"*/{name}")) >= set(RELEASES[RELEASES.index("14.0") :])
-
-
-@pytest.mark.parametrize("file", distinct(SCENARIOS, Path.read_bytes), ids=name_of)
+@pytest.mark.parametrize("file", SCENARIOS, ids=name_of)
 def test_an_earlier_releases_scenario_plays_to_the_same_verdict(file):
     verdict = re.compile(r"VERDICT (held|violated|in doubt)")
     (recorded,) = verdict.findall(file.read_text(encoding="utf-8"))
     assert verdict.findall(transcript(Scenario.read(file))) == [recorded]
 
 
-@pytest.mark.parametrize("file", distinct(TRACES, Path.read_bytes), ids=name_of)
+@pytest.mark.parametrize("file", TRACES, ids=name_of)
 def test_an_earlier_releases_trace_is_read_whole_and_replays(file):
     lines = gzip.decompress(file.read_bytes()).decode().splitlines()
     trace = read_trace(lines)

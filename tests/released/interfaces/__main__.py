@@ -41,12 +41,16 @@ SECTIONS = {
 
 
 def record(file):
-    """Write a new record, and return the exit status."""
+    """Write a new record unless an earlier one is the same, and return the exit status."""
     if file.exists():
         raise NotRecordedError(f"{file} exists, and a record never changes: name another release")
     sections = {name: record_section() for name, (record_section, _) in SECTIONS.items()}
-    file.write_text(layout.record_text({"format": 1, **sections}), encoding="utf-8")
-    print(f"recorded {file}")
+    text = layout.record_text({"format": 1, **sections})
+    if any(earlier.read_text(encoding="utf-8") == text for earlier in RECORDS.glob("*.json")):
+        print(f"{file.stem} needs no record, because an earlier release has the same interfaces")
+    else:
+        file.write_text(text, encoding="utf-8")
+        print(f"recorded {file}")
     return 0
 
 
