@@ -1,4 +1,4 @@
-"""These tests check that a znode of another login stops nothing else on the ZooKeeper that we deploy.
+"""These tests check the effects of another login's znode on the ZooKeeper that we deploy.
 
 That version checks the access list for ``exists``. The simulated servers and Debian 12's do not, so these
 tests always use a container.
@@ -81,12 +81,12 @@ def test_a_missing_root_is_created_beside_a_protected_one(client, protect):
     assert client.exists("/ours")
 
 
-def test_a_protected_seat_keeps_its_place_in_the_election(client, protect):
-    seats = ("a~1~0000000001", "b~2~0000000002")
-    for seat in seats:
-        client.create(paths.seat(seat), ephemeral=True)
-    protect(paths.seat(seats[0]))
-    assert owned_seats(client, seats, zk.Deadline(20)) == seats
+def test_a_protected_seat_is_reported_because_its_owner_is_unknown(client, protect):
+    """If this seat counted as owned, it would depose a healthy master without any message."""
+    seat = "student~abc~0000000000"
+    protect(paths.seat(seat))
+    with pytest.raises(Unreadable, match="ZK_AUTH"):
+        owned_seats(client, (seat,), zk.Deadline(20))
 
 
 def test_a_new_master_finds_the_other_jobs_beside_a_protected_one(client, protect):
