@@ -73,7 +73,8 @@ def describe_parser(parser):
 
 
 def _describe_option(action):
-    option = {"takes": action.nargs, "required": bool(action.required)}
+    # Only an older argparse calls the remainder required, and every Python must write the same record.
+    option = {"takes": action.nargs, "required": bool(action.required) or action.nargs == argparse.REMAINDER}
     if action.choices is not None:
         option["choices"] = [str(choice) for choice in action.choices]
     # A seed is random, and a path depends on the machine.
