@@ -32,7 +32,6 @@ from app.cluster.demo_messages import Reply, Report, Request, machine_id
 from app.consistency.engine.announcement import Announcement, put_ephemeral
 from app.errors import AppError, InDoubt, Refused, Unreachable
 from app.zookeeper import client as zk, paths
-from app.zookeeper.client import _wait_for_stat
 from app.zookeeper.reconcile import Reconciler
 
 log = logging.getLogger(__name__)
@@ -245,7 +244,7 @@ class Guests:
         new = runs - self._known
         checks = [(run_id, self._client.exists_async(paths.run(run_id) + invitation)) for run_id in new]
         for run_id, result in checks:
-            if _wait_for_stat(result, deadline) is not None:
+            if zk.wait_for_stat(result, deadline) is not None:
                 self._accept(run_id)
             self._known.add(run_id)
         self._known &= runs

@@ -31,7 +31,6 @@ from app.mapreduce.reduced_value import ReducedValue
 from app.mapreduce.task_retries import reason_to_give_up
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
-from app.zookeeper.client import _wait_for_stat
 from app.zookeeper.reconcile import Reconciler
 from app.zookeeper.root_znodes import children
 
@@ -344,7 +343,7 @@ class TaskWorkers:
         new = [job_id for job_id in job_ids if job_id not in self._workers]
         requests = [(job_id, self._client.exists_async(paths.plan(job_id))) for job_id in new]
         for job_id, plan in requests:
-            if _wait_for_stat(plan, deadline):  # our offers always have a plan, so ignore other entries
+            if zk.wait_for_stat(plan, deadline):  # our offers always have a plan, so ignore other entries
                 worker = self._workers[job_id] = self._create_task_worker(self._on_job_ended, job_id)
                 worker.start()
                 self._on_change()

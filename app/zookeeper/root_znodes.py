@@ -13,7 +13,6 @@ from kazoo.security import READ_ACL_UNSAFE
 from app._old_names import OldNames
 from app.errors import Unreadable
 from app.zookeeper import client as zk, paths
-from app.zookeeper.client import _wait_for_stat
 from app.zookeeper.client_settings import BorrowedAcl
 
 log = logging.getLogger(__name__)
@@ -77,7 +76,7 @@ def create_missing(client: KazooClient, roots: Sequence[str]) -> None:
     deadline = zk.Deadline(zk.STEP_S)
     with suppress(*zk.NO_REPLY, NoNodeError, Unreadable):
         requests = [(root, client.exists_async(root)) for root in roots]
-        for root in [root for root, result in requests if _wait_for_stat(result, deadline) is None]:
+        for root in [root for root, result in requests if zk.wait_for_stat(result, deadline) is None]:
             recreate(client, root, deadline)
 
 

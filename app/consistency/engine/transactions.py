@@ -27,7 +27,6 @@ from app._old_names import OldNames
 from app.consistency.engine.fencing import Epoch
 from app.errors import InDoubt, Malformed
 from app.zookeeper import client as zk, paths
-from app.zookeeper.client import _wait_for_stat
 from app.zookeeper.root_znodes import children
 from app.zookeeper.znode_parsing import Count, Number, Stored
 
@@ -167,7 +166,7 @@ def is_used(client: KazooClient, job_id: str, deadline: zk.Deadline) -> bool:
         One of ``zk.NO_REPLY``: ZooKeeper did not reply.
     """
     requests = [client.exists_async(path) for path in (paths.result(job_id), paths.ended(job_id))]
-    return any(_wait_for_stat(result, deadline) is not None for result in requests)
+    return any(zk.wait_for_stat(result, deadline) is not None for result in requests)
 
 
 def all_transactions(client: KazooClient, *below: Callable[[str], str]) -> Iterator[tuple[str, list[Any]]]:
@@ -189,7 +188,7 @@ def all_transactions(client: KazooClient, *below: Callable[[str], str]) -> Itera
         batch = job_ids[begin : begin + _BATCH]
         requests = [(job_id, [client.exists_async(path(job_id)) for path in below]) for job_id in batch]
         for job_id, results in requests:
-            yield job_id, [_wait_for_stat(result, deadline) for result in results]
+            yield job_id, [zk.wait_for_stat(result, deadline) for result in results]
 
 
 def unfinished_ids(client: KazooClient) -> list[str]:
