@@ -81,9 +81,20 @@ def test_pod_healed_by_hand_is_not_reported_as_unreachable(tab, step, clicks):
 
 
 def test_step_stops_waiting_for_a_pod_healed_before_its_session_expires(tab):
+    def keep_the_session(route):
+        """Slow the link instead of cutting it, so that the session lasts however long the test takes."""
+        route.continue_(post_data=route.request.post_data.replace('"cut"', '"slow"'))
+
     come_to(tab, 3, 0)
+    tab.page.route("**/faults", keep_the_session)
     tab.press("#lesson-do")
-    press(tab, "heal", tab.page.text_content(".harmed h3"))
+    tab.says("#fault-said", "Cut off")
+    pod = tab.page.text_content(".harmed h3")
+    # The step looks for the fault every 100 ms. Timers fire in order, so it has looked when this one fires.
+    tab.page.evaluate("new Promise((resolve) => setTimeout(resolve, 100))")
+
+    press(tab, "heal", pod)
+
     tab.says("#lesson-words", "Unexpected result: somebody healed a pod")
 
 
