@@ -35,6 +35,11 @@ def test_a_remedy_names_no_missing_command(output_of, remedy, hosts):
     assert MISSING_COMMAND.findall(output) == []
 
 
+def test_the_workers_remedy_asks_for_names_because_workers_with_one_name_count_as_one(output_of):
+    program = "from app.command_hints import workers_remedy; print(workers_remedy())"
+    assert "a different POD_NAME" in output_of("", "-c", program)
+
+
 def test_a_znode_is_shown_with_the_module_in_app(output_of):
     program = "from app.demo.console_output import look_command; print(look_command('/epoch', {}))"
     assert output_of("", "-c", program).endswith(" -m app.show_znode /epoch\n")
