@@ -4,6 +4,7 @@
 """
 
 import base64
+import gzip
 import importlib
 import json
 import re
@@ -25,6 +26,11 @@ def files_of(release):
     """Return a release's recorded files by name. A file that has not changed is in an earlier folder."""
     folders = [HERE / earlier for earlier in RELEASES if earlier <= release]
     return {file.relative_to(folder).as_posix(): file for folder in folders for file in folder.rglob("*.*")}
+
+
+def unpacked(data):
+    """Return a file's content without gzip's compression, whose bytes depend on the version of Python."""
+    return gzip.decompress(data) if data.startswith(b"\x1f\x8b") else data
 
 
 def distinct(cases, input_of):

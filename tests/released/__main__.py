@@ -31,7 +31,7 @@ from lab.cleanup_guard import GuardedDirectory
 from lab.console import print_to_stderr
 from lab.workers import Workers
 from tests.app.worker.conftest import Cluster
-from tests.released import HERE, causal_store, files_of, job_in, text_of
+from tests.released import HERE, causal_store, files_of, job_in, text_of, unpacked
 from tests.released.commits import extract_commit
 
 # These are calls of the course notes' functions on a client, as a student makes them.
@@ -112,9 +112,9 @@ def main():
 
 def save(release, files):
     """Write the files, given as bytes by name, except those that the release inherits from an earlier one."""
-    inherited = {file.read_bytes() for file in files_of(release).values()}
+    inherited = {unpacked(file.read_bytes()) for file in files_of(release).values()}
     for name, content in files.items():
-        if content not in inherited:
+        if unpacked(content) not in inherited:
             (HERE / release / name).parent.mkdir(parents=True, exist_ok=True)
             (HERE / release / name).write_bytes(content)
 

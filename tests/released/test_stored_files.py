@@ -11,7 +11,7 @@ from app.trace.reader import read_trace
 from app.viewer import replay_data
 from homework.instructor.batch_grading import Cache
 from lab.scenarios import Scenario, transcript
-from tests.released import HERE, RELEASES, files_of
+from tests.released import HERE, RELEASES, files_of, unpacked
 
 TRACES = sorted(HERE.glob("*/*.trace.gz"))
 SCENARIOS = sorted(HERE.glob("*/scenarios/*.txt"))
@@ -31,8 +31,9 @@ def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it(file
 
 def test_no_release_stores_a_copy_of_a_file_that_it_inherits():
     for previous, release in pairwise(RELEASES):
-        inherited = {file.read_bytes() for file in files_of(previous).values()}
-        assert [file for file in (HERE / release).rglob("[!.]*.*") if file.read_bytes() in inherited] == []
+        inherited = {unpacked(file.read_bytes()) for file in files_of(previous).values()}
+        for file in (HERE / release).rglob("[!.]*.*"):
+            assert unpacked(file.read_bytes()) not in inherited, file
 
 
 @pytest.mark.parametrize("file", SCENARIOS, ids=name_of)
