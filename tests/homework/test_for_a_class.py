@@ -9,6 +9,7 @@ import pytest
 
 from homework.__main__ import main
 from homework.grading import quorum_cases
+from homework.grading.find_solution import MAX_SOLUTION_MIB
 from homework.grading.grader import grade
 from homework.grading.isolated_run import first_secret_seed
 from homework.grading.result import Result
@@ -143,3 +144,11 @@ def test_the_workflows_pass_actionlint(tmp_path):
         ["node", tmp_path / "lint.mjs", *files], capture_output=True, text=True, check=True
     )
     assert linted.stdout == ""
+
+
+def test_an_oversized_solution_is_refused_unread(tmp_path, capsys):
+    with (tmp_path / "quorum.py").open("wb") as file:
+        file.truncate((MAX_SOLUTION_MIB << 20) + 1)
+    with pytest.raises(SystemExit, match="2"):
+        main(["quorum", str(tmp_path / "quorum.py")])
+    assert f"larger than {MAX_SOLUTION_MIB} MiB" in capsys.readouterr().err

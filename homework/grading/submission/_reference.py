@@ -75,12 +75,23 @@ def reference_parts(assignment: Assignment, name: str | None = None) -> list[Ref
     return parts
 
 
+def has_reference(name: str) -> bool:
+    """Return whether this copy of the project has the assignment's reference solution.
+
+    A handout lacks that of a course module, and says so in its copy of the module's test cases.
+    """
+    return not getattr(_cases(name), "HANDED_OUT", False)
+
+
 def reference_functions(name: str) -> Mapping[str, Callable[..., Any]]:
     """Return a correct version of each function of an assignment, with the assignment's signature.
 
     They come from ``REFERENCE`` in the test cases, or else from the protocol's file. The result is empty if
-    there is no ``REFERENCE`` although an adapter shows that the protocol's signatures differ.
+    there is no ``REFERENCE`` although an adapter shows that the protocol's signatures differ, and if this
+    copy of the project has no reference.
     """
+    if not has_reference(name):
+        return {}
     cases = _cases(name)
     if hasattr(cases, "REFERENCE"):
         return dict(cases.REFERENCE)
