@@ -31,7 +31,7 @@ class PodTrace:
         try:
             pod_clock_ns = self._pod_client.ask("record").clock_ns
         except AppError:
-            self._note_gap("the pod does not record: it did not reply, or it runs an earlier release")
+            self._note_gap("the pod does not record, because it did not reply")
             return
         self._is_recording = True
         report = self._pod_client.report

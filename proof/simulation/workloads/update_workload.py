@@ -14,17 +14,13 @@ from eventlet import hubs
 from app.mapreduce import job_code, task_worker
 from app.mapreduce.job_code import module_digests
 from app.mapreduce.master import planning
-from app.mapreduce.records import NewerFormat, Plan
+from app.mapreduce.records import Plan
 from proof.simulation.harness import RunResult, RunSpec
 from proof.simulation.workloads import worker_workload
 from proof.simulation.workloads.worker_workload import WorkerRun
 
-# A plan of release 10.0 does not list the phases, because each job's code knows them. That release rejects a
-# plan that lists them.
-_FIRST, _TODAY, _NEXT = "10.0", "today's", "the next one"
-# The updates, as (from, to). There is no downgrade to 10.0, because a master of 10.0 fails a job with an
-# unreadable plan after two minutes.
-_WAYS = ((_FIRST, _TODAY), (_TODAY, _NEXT), (_NEXT, _TODAY))
+_TODAY, _NEXT = "today's", "the next one"
+_WAYS = ((_TODAY, _NEXT), (_NEXT, _TODAY))  # the updates, as (from, to)
 _NUMBER = b'{"format":2,"more":0,'
 # The choices for the longest pause between two workers' updates, and the time limit for an orderly shutdown,
 # in seconds.
@@ -35,7 +31,6 @@ _LATE_S = 1.0
 
 _releases: dict[str, str] = {}  # by worker
 _world: list[WorkerRun] = []
-_phases: dict[bytes, Plan] = {}  # the full plan for each plan that 10.0 has written
 
 
 def play(spec: RunSpec) -> RunResult:
@@ -72,20 +67,12 @@ class _Plan(Plan):
     """A plan that is written and read in the format of the running worker's release."""
 
     def to_bytes(self) -> bytes:
-        release, data = _current_release(), super().to_bytes()
-        if release == _FIRST:
-            data = self.model_dump_json(exclude={"phases"}).encode()
-            _phases[data] = self
-        return _NUMBER + data[1:] if release == _NEXT else data
+        data = super().to_bytes()
+        return _NUMBER + data[1:] if _current_release() == _NEXT else data
 
     @classmethod
     def from_bytes(cls, data: bytes) -> Self:
-        release = _current_release()
-        if release == _FIRST:
-            if data not in _phases:
-                raise NewerFormat("release 10.0 cannot read this plan")
-            data = Plan.to_bytes(_phases[data])
-        return super().from_bytes(data.replace(_NUMBER, b"{") if release == _NEXT else data)
+        return super().from_bytes(data.replace(_NUMBER, b"{") if _current_release() == _NEXT else data)
 
 
 def _codes(found: job_code.SourceFiles) -> dict[str, str]:

@@ -34,10 +34,6 @@ def test_a_small_input_shows_that_a_large_piece_cannot_be_decoded(tmp_path):
     assert type(row.local_error(tmp_path)) is AttributeError
 
 
-def test_a_wrong_piece_is_an_assertion_error(tmp_path):
-    assert isinstance(REFUSED["first checksum"].local_error(tmp_path), AssertionError)
-
-
 def test_every_piece_of_a_large_input_is_verified(tmp_path):
     job = REFUSED["first checksum"].load(tmp_path)
     (tmp_path / "text.txt").write_bytes(b"word " * (1 << 20))

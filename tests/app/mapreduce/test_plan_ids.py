@@ -1,11 +1,10 @@
-"""These tests check that only the records of a restarted job are unreadable for releases 12.0 and 13.0."""
+"""These tests check the formats of the records that belong to one plan of a job."""
 
 import pytest
 
 from app.mapreduce.records import Done, Offer
 
-# As release 13.0 writes them. It rejects unknown fields, and any format above 2.
-RELEASED = [
+FORMAT_2 = [
     (Offer, b'{"format":2,"job":"j","code":"c","phase":"p","round":0,"input":"i","left":[0]}'),
     (
         Done,
@@ -17,13 +16,14 @@ RELEASED = [
 ]
 
 
-@pytest.mark.parametrize(("kind", "data"), RELEASED)
-def test_a_record_of_the_first_plan_has_the_released_format(kind, data):
-    assert kind.from_bytes(data).to_bytes() == data
+@pytest.mark.parametrize(("kind", "data"), FORMAT_2)
+def test_a_record_of_format_2_belongs_to_the_first_plan(kind, data):
+    assert kind.from_bytes(data).plan_id == ""
 
 
-@pytest.mark.parametrize(("kind", "data"), RELEASED)
-def test_a_record_of_a_later_plan_has_a_newer_format(kind, data):
-    later = kind.from_bytes(data).model_copy(update={"plan_id": "7.1f"})
-    assert later.to_bytes().startswith(b'{"format":3,')
-    assert kind.from_bytes(later.to_bytes()) == later
+@pytest.mark.parametrize("plan_id", ["", "7.1f"])
+@pytest.mark.parametrize(("kind", "data"), FORMAT_2)
+def test_a_record_is_written_in_format_3(kind, data, plan_id):
+    record = kind.from_bytes(data).model_copy(update={"plan_id": plan_id})
+    assert record.to_bytes().startswith(b'{"format":3,')
+    assert kind.from_bytes(record.to_bytes()) == record

@@ -1,7 +1,7 @@
 """These tests check how a master ends a job: its output, its result, its errors and its clean-up."""
 
 import errno
-from unittest.mock import Mock
+from unittest.mock import DEFAULT, Mock
 
 import eventlet
 import pytest
@@ -9,6 +9,7 @@ from kazoo.exceptions import ConnectionLoss
 
 from app import jobs
 from app.jobs.job import Unusable
+from app.mapreduce import volume
 from app.mapreduce.master import task_queue
 from app.mapreduce.records import Result
 from app.mapreduce.task_retries import MAX_ERRORS
@@ -20,6 +21,13 @@ from tests.conftest import eventually
 pytestmark = pytest.mark.servers("simulated")
 
 DISK_FULL = OSError(errno.ENOSPC, "No space left on device")
+
+
+def fail_to_sync_output(monkeypatch, *errors):
+    """Make the first attempts to sync a job's output raise these errors, and return the mock."""
+    sync = Mock(wraps=volume.sync_and_checksum, side_effect=[*errors, DEFAULT])
+    monkeypatch.setattr(volume, "sync_and_checksum", sync)
+    return sync
 
 
 def run_until(job, step):
@@ -50,18 +58,6 @@ def test_the_output_is_synced_before_the_result_refers_to_it(job, syncs):
         job.result()
 
     assert durable == [True]
-
-
-def test_the_output_is_linked_in_kept_before_the_result_refers_to_it(job):
-    (kept := job.shared.folder / "kept").mkdir()
-    linked = []
-
-    with before_sending(job.client, paths.result(JOB_ID), lambda: linked.extend(kept.iterdir())):
-        job.upload()
-        job.start_worker()
-        result = job.result()
-
-    assert linked == [kept / result.file]
 
 
 def test_a_deposed_master_cannot_store_a_result(job):
@@ -140,12 +136,11 @@ def test_a_full_disk_does_not_count_as_an_error_of_the_job(job, step):
     ids=["read-only", "unavailable", "a bug"],
 )
 def test_any_error_outside_the_jobs_code_only_delays_the_job(job, error, monkeypatch):
-    link_result = Mock(side_effect=[*[error] * MAX_ERRORS, None])
-    monkeypatch.setattr(job.shared, "link_result", link_result)
+    sync = fail_to_sync_output(monkeypatch, *[error] * MAX_ERRORS)
     job.upload()
     job.start_worker()
     assert job.output() == OUTPUT
-    assert link_result.call_count > MAX_ERRORS
+    assert sync.call_count > MAX_ERRORS
 
 
 def test_a_waiting_job_shows_its_reason(job):
@@ -283,7 +278,7 @@ def test_many_tasks_are_deleted_in_batches_of_a_limited_size(job, monkeypatch):
 
 
 def test_the_output_of_a_failed_attempt_is_removed(job, monkeypatch):
-    monkeypatch.setattr(job.shared, "link_result", Mock(side_effect=[DISK_FULL, None]))
+    fail_to_sync_output(monkeypatch, DISK_FULL)
     job.upload()
     job.start_worker()
     result = job.result()
