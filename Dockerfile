@@ -49,6 +49,8 @@ COPY *.py ./
 RUN chmod -R a+rX . && (python3 -m compileall -q . || true)
 
 USER 1000:1000
+# A worker listens on loopback by default. In a container it needs all addresses, or no service or probe could reach it.
+ENV BIND=::
 EXPOSE 5000
 # CMD is used instead of ENTRYPOINT, so that `docker run zk-app:latest python3 demo_....py` also works. No shell is
 # involved, so the worker is process 1. It receives SIGTERM directly and can hand over its role.

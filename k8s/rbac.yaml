@@ -19,7 +19,4 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata: {name: own-role-label}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: own-role-label}
-subjects:
-  - kind: ServiceAccount
-    name: app-service-account
-    namespace: default # change or delete this line if you deploy to another namespace
+subjects: [{kind: ServiceAccount, name: app-service-account}] # in the namespace of this binding

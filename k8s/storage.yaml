@@ -13,7 +13,7 @@ spec:
   persistentVolumeReclaimPolicy: Retain
   # The volume and the claim name each other, so that no other claim can take this volume. The reference has no uid,
   # because a uid would reject a new claim with the same name. To deploy to another namespace, change the namespace
-  # here and in rbac.yaml.
+  # here.
   claimRef:
     namespace: default
     name: shared-data-pvc

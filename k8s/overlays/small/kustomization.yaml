@@ -18,7 +18,10 @@ patches:
         name: zookeeper
       spec:
         replicas: 1
+        # A selector cannot change, so Kubernetes refuses to turn one server into three, or three into one.
+        selector: {matchLabels: {servers: one}}
         template:
+          metadata: {labels: {servers: one}}
           spec:
             containers:
               - name: zookeeper
