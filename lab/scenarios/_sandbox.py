@@ -18,11 +18,12 @@ from pathlib import Path
 from types import FrameType, SimpleNamespace
 from typing import Any
 
-from eventlet import greenpool, hubs, queue, tpool
+from eventlet import hubs, tpool
 from greenlet import getcurrent
 from kazoo.handlers import eventlet as kazoo_handler
 
 from app.concurrency import run_all
+from app.harness import unexpected_errors
 from app.trace import hooks
 from lab.scenarios._hub import NeverEnds, StillHub
 from lab.simulated import clock
@@ -55,19 +56,14 @@ def _during_moves(real: Callable[..., Any], simulated: Callable[..., Any]) -> Ca
     return function
 
 
-def _note_error(error: BaseException | None = None) -> None:
-    if (hub := _current_hub()) and (error := error or sys.exception()):
-        if isinstance(error, hub.fatal_errors):
-            raise error
-        hub.errors.append(error)
-
-
-class _ErrorCollector(logging.Handler):
-    """Keeps the log off the screen, and collects the unexpected exceptions that the code has caught."""
-
-    def emit(self, record: logging.LogRecord) -> None:
-        if record.exc_info and record.levelno >= logging.ERROR:
-            _note_error(record.exc_info[1])
+def _note_error(error: BaseException) -> bool:
+    """Let an exception end the game. Return whether to print it, which the game does in its own words."""
+    if (hub := _current_hub()) is None:
+        return True
+    if isinstance(error, hub.fatal_errors):
+        raise error
+    hub.errors.append(error)
+    return False
 
 
 _REPLACEMENTS: dict[tuple[Any, str], Any] = {
@@ -77,11 +73,10 @@ _REPLACEMENTS: dict[tuple[Any, str], Any] = {
     (tpool, "execute"): _during_moves(
         tpool.execute, lambda hub, call, *a, **k: run_all(lambda: call(*a, **k))[0]
     ),
-    # These modules print the exception that ends a green thread, and then go on.
-    **{(module, "traceback"): SimpleNamespace(print_exc=_note_error) for module in (greenpool, queue)},
+    **unexpected_errors.replacements(_note_error),
     # kazoo registers each client with atexit, which would keep every discarded world alive.
     (kazoo_handler, "atexit"): SimpleNamespace(register=id, unregister=id),
-    (logging.root, "handlers"): [_ErrorCollector()],
+    (logging.root, "handlers"): [logging.NullHandler()],  # keeps the log off the screen
 }
 
 

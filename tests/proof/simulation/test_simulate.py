@@ -1,16 +1,20 @@
 """These tests check that ``make simulate`` passes correct code, catches broken code and is repeatable."""
 
+import os
 import re
 import shlex
 import subprocess
+from pathlib import Path
 
 import pytest
 
 from proof import mutants
+from proof.mutation.runner import run_mutant
 from proof.simulation.workloads import WORKLOADS
 from tests.commands import python
 from tests.conftest import ROOT
 from tests.prerequisites import require_program
+from tests.proof.simulation.playing import copy_of_the_code
 
 
 def simulate(tree, *options):
@@ -58,3 +62,24 @@ def test_violation_is_caught_shrunk_drawn_and_reproducible(broken_project):
     assert again.returncode == 1
     assert again.stdout.splitlines()[-1] == verdict
     assert history.read_bytes() == once
+
+
+@pytest.fixture(scope="module")
+def raising_project(tmp_path_factory):
+    """Return a copy of the project in which a replica's rule raises NameError in a background thread."""
+    tree = copy_of_the_code(tmp_path_factory.mktemp("raising"))
+    with (tree / "app/consistency/quorum.py").open("a", encoding="utf-8") as source:
+        source.write("\n\ndef adopts(held, offered):\n    return true\n")
+    return tree
+
+
+def test_exception_in_a_green_thread_puts_the_search_in_doubt(raising_project):
+    result = simulate(raising_project, "--workload", "quorum", "--seed", "1")
+    line = (raising_project / "app/consistency/quorum.py").read_text(encoding="utf-8").count("\n")
+    assert result.returncode == 4, result.stdout
+    assert result.stdout.endswith(f"NameError: name 'true' is not defined (quorum.py, line {line})\n")
+
+
+def test_mutant_that_only_raises_is_not_killed(raising_project):
+    mutant = mutants.Mutant("raises", "quorum", "", Path(os.devnull))
+    assert run_mutant(mutant, raising_project, 60, 1, seeds=1).ending == "undecided"

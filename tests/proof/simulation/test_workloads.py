@@ -126,4 +126,4 @@ def test_exception_in_a_run_or_checker_is_in_doubt_and_is_located(play, tmp_path
         "def play(script):\n    raise KeyError(7)\n", encoding="utf-8"
     )
     result = play(("eventual", 7), tree=tree)
-    assert result.sentence.endswith("KeyError(7) in eventual_workload.py, line 2")
+    assert result.sentence.endswith("KeyError: 7 (eventual_workload.py, line 2)")
