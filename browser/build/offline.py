@@ -1,8 +1,7 @@
 """This module writes the site's version, and the manifest from which the service worker stores the site.
 
 The manifest is part of ``sw.js``, so a browser sees a changed site as a new service worker
-(browser/static/sw.js). ``files.json`` has the same manifest for the service worker of release 13.0, which
-needs it to show the new site until the new worker is installed.
+(browser/static/sw.js).
 """
 
 import hashlib
@@ -11,21 +10,20 @@ from pathlib import Path
 
 from browser.build.locations import SOURCE
 
-_MANIFEST, _WORKER, _VERSION_SCRIPT = "files.json", "sw.js", "tab/version.js"
+_WORKER, _VERSION_SCRIPT = "sw.js", "tab/version.js"
 _PACKS = ("tab/machine.pack", "tab/glue.pack", "tab/first.pack", "tab/rest.pack")
 
 
 def write_manifest(site: Path) -> None:
-    """Add the service worker, the version and the manifest to a site whose other files are complete."""
+    """Add the service worker with its manifest, and the version, to a site whose other files are complete."""
     paths = {file.relative_to(site).as_posix() for file in site.rglob("*") if file.is_file()}
     # GitHub Pages does not publish hidden files.
-    published = [path for path in paths - {_MANIFEST, _WORKER, _VERSION_SCRIPT} if "/." not in f"/{path}"]
+    published = [path for path in paths - {_WORKER, _VERSION_SCRIPT} if "/." not in f"/{path}"]
     hashes = {path: _sha256((site / path).read_bytes()) for path in sorted(published, key=_download_order)}
     version = _sha256(json.dumps(hashes).encode())[:16]
     script = (SOURCE / "version.js").read_bytes().replace(b'""', f'"{version}"'.encode())
     (site / _VERSION_SCRIPT).write_bytes(script)
     manifest = json.dumps({"version": version, "files": {_VERSION_SCRIPT: _sha256(script)} | hashes})
-    (site / _MANIFEST).write_text(manifest, encoding="utf-8")
     # A worker controls only the pages below its own folder. The query bypasses the browser's HTTP cache.
     worker = f'self.MANIFEST = {manifest};\nimportScripts("tab/{_WORKER}?{version}");\n'
     (site / _WORKER).write_text(worker, encoding="utf-8")

@@ -46,20 +46,3 @@ export async function loadRecording(name, container) {
     }
   }
 }
-
-/**
- * Starts a replay when it scrolls into sight, unless the reader prefers reduced motion or has moved the replay already.
- * @param {HTMLElement} container
- * @param {Replay} replay
- * @returns {IntersectionObserver} disconnect it before the replay is destroyed
- */
-export function playWhenVisible(container, replay) {
-  const firstStep = replay.step;
-  const observer = new IntersectionObserver((entries) => {
-    if (!entries.some(({ isIntersecting }) => isIntersecting)) return;
-    observer.disconnect();
-    if (replay.step === firstStep && !matchMedia("(prefers-reduced-motion: reduce)").matches) replay.play();
-  }, { rootMargin: "0px 0px -30% 0px" });
-  observer.observe(container);
-  return observer;
-}

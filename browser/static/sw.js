@@ -157,11 +157,6 @@ const networkFirst = new NetworkFirst({ ...options, plugins: [...plugins, offlin
 const cacheFirst = new CacheFirst(options);
 const respond = (/** @type {Call} */ call) => (visit.isOffline ? cacheFirst : networkFirst).handle(call);
 
-// A page of release 13.0 that is still open sends this header, and asks for a reload if the status is 409.
-registerRoute(
-  (/** @type {Call} */ { request, url }) => listedPath(url.href) && request.headers.has("x-site-version"),
-  async () => new Response(null, { status: 409 }),
-);
 // The replay's frame may also be that of another site below this one, whose own worker is not installed yet.
 registerRoute(
   (/** @type {Call} */ { request, url }) => request.mode === "navigate" && (listedPath(url.href) || REPLAY_FRAME.test(url.pathname)),

@@ -14,7 +14,6 @@ from pathlib import Path
 
 from app._project.folders import TOP
 from docs.generate.html_docs import DocsError as DocsError
-from docs.generate.html_docs.redirects import MOVED, write_redirects
 from docs.generate.outputs import markdown_pages
 from lab.project_files import project_files
 from proof.common import chromium
@@ -28,17 +27,9 @@ _SHIPPED = ("sphinx", "snowballstemmer", "furo", "sphinx-copybutton", "accessibl
 
 
 def sources() -> list[Path]:
-    """Return the Markdown path of every page that is published, relative to the repository root.
-
-    The list includes the earlier paths of pages that have moved. They have no file, and become redirects.
-    """
+    """Return the Markdown path of every page that is published, relative to the repository root."""
     published = set(project_files().values())
-    current = [page.relative_to(TOP) for page in markdown_pages() if page in published]
-    return current + [Path(f"{earlier}.md") for earlier, now in MOVED.items() if Path(f"{now}.md") in current]
-
-
-def _written_pages() -> list[str]:
-    return [page.as_posix() for page in sources() if (TOP / page).is_file()]
+    return [page.relative_to(TOP) for page in markdown_pages() if page in published]
 
 
 def licences() -> str:
@@ -98,11 +89,10 @@ def build(
         print(f"The diagrams are shown as text: {cause}", file=sys.stderr)
     drawing = diagrams.drawing(into, browser, MERMAID) if browser and MERMAID.is_file() else None
     with drawing or nullcontext(diagrams.as_text) as draw:
-        pages = _written_pages()
+        pages = [page.as_posix() for page in sources()]
         sphinx = builder.Builder(TOP, into, pages, draw, header, head, after_commands, is_left_out)
         sphinx.run(further_sources)
     _copy_other_files(into, is_left_out)
-    write_redirects(into, pages)
 
 
 def _copy_other_files(into: Path, is_left_out: Callable[[Path], bool]) -> None:
@@ -125,7 +115,7 @@ def main() -> int:
     except (DocsError, OSError) as error:
         print(f"make pages: {error}", file=sys.stderr)
         return 1
-    print(f"{len(_written_pages())} pages: open {INTO / FIRST_PAGE}")
+    print(f"{len(sources())} pages: open {INTO / FIRST_PAGE}")
     return 0
 
 

@@ -1,7 +1,6 @@
 """These tests check how the build derives chapters, pages and the offline manifest, without a browser."""
 
 import base64
-import json
 import zlib
 from pathlib import Path
 from unittest.mock import Mock
@@ -168,7 +167,7 @@ def test_the_version_depends_only_on_the_published_files(tmp_path):
     def version_with(name, text):
         (tmp_path / name).write_text(text, encoding="utf-8")
         write_manifest(tmp_path)
-        return json.loads((tmp_path / "files.json").read_bytes())["version"]
+        return (tmp_path / "tab" / "version.js").read_bytes()
 
     (tmp_path / "tab").mkdir()
     first = version_with("index.html", "first")

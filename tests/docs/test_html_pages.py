@@ -14,7 +14,6 @@ from urllib.parse import unquote, urlsplit
 import pytest
 
 from docs.generate import pages
-from docs.generate.html_docs.redirects import MOVED
 from tests.chromium import missing, serious_faults
 from tests.commands import ended, python
 from tests.conftest import nobody_listens
@@ -111,18 +110,8 @@ def test_every_page_has_the_anchors_that_it_has_on_github(folder):
         assert anchors(page) <= set(re.findall(r' id="([^"]+)"', text)), page
 
 
-def test_every_earlier_address_has_a_page(folder):
-    assert [page for page in MOVED if not (folder / f"{page}.html").is_file()] == []
-
-
 def test_every_page_that_is_listed_as_published_is_built(folder):
     assert [page for page in pages.sources() if not (folder / page.with_suffix(".html")).is_file()] == []
-
-
-def test_an_earlier_address_leads_to_the_same_section_of_the_current_page(tab, served):
-    earlier = "models.html#causal-consistency"
-    tab.goto(f"{served}/docs/{earlier}", wait_until="commit")
-    tab.wait_for_url(f"{served}/docs/concepts/consistency-models.html#causal-consistency")
 
 
 def test_every_link_leads_to_a_file_and_only_links_name_other_hosts(folder):

@@ -168,7 +168,6 @@ def test_every_file_that_is_cited_exists():
     missing = [
         f"{path.relative_to(ROOT)}: {cited}"
         for path in without_user_files(files())
-        if path.name != "redirects.py"  # it lists the pages that have moved
         if not path.match("tests/released/*/course/*")  # these cite the files of their own release
         for text in [read(path)]
         for cited in {*_PATH.findall(text), *_FILE.findall(text)} - MADE

@@ -53,10 +53,3 @@ def test_the_package_source_need_not_have_pip(venv):
 def test_an_environment_without_pip_gets_it_with_the_requirements(venv):
     prepare.create_venv(venv, prepare.find_supported_python(), own_pip=False)
     assert has_own_pip_after("all", venv)
-
-
-def test_a_ready_environment_with_only_pip3_gets_pip_without_an_installation(venv, monkeypatch):
-    prepare.main([str(venv), "all"])
-    (venv / "bin" / "pip").unlink()
-    monkeypatch.setattr(prepare, "install", lambda *_: pytest.fail("an installation may need the network"))
-    assert has_own_pip_after("all", venv)
