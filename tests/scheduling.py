@@ -68,7 +68,7 @@ _LONGEST = (
     "tests/homework/test_full_marks.py",
     "tests/browser/test_course.py",
     "classroom lesson",
-    "tests/released/test_recorded_tests.py",
+    "tests/released/test_manual.py",
     "tests/proof/test_bench.py",
     "classroom",
     "tests/browser/",

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.browser.pages import block_python
-from tests.released import RELEASES, distinct, files_of
+from tests.released import RELEASES, files_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -20,7 +20,7 @@ def sample_of(release):
     return sample | {"newly_finished": NEWLY_FINISHED.get(release, 0)}
 
 
-@pytest.fixture(params=distinct(RELEASES[RELEASES.index("14.0") :], sample_of))
+@pytest.fixture(params=RELEASES[RELEASES.index("14.0") :])
 def recorded(request):
     return sample_of(request.param)
 

@@ -168,7 +168,7 @@ def test_every_file_that_is_cited_exists():
     missing = [
         f"{path.relative_to(ROOT)}: {cited}"
         for path in without_user_files(files())
-        if not path.match("tests/released/*/course/*")  # these cite the files of their own release
+        if not path.is_relative_to(ROOT / "tests" / "released")  # recordings cite their own release's files
         for text in [read(path)]
         for cited in {*_PATH.findall(text), *_FILE.findall(text)} - MADE
         if cited.rstrip(".") not in " ".join(_CREATED.findall(text)).split()

@@ -4,13 +4,15 @@
 """
 
 import tempfile
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 
 from app import jobs
+from app.consistency import eventual
+from app.consistency.engine.replicas import Replicas
+from app.consistency.quorum import Quorum, Register
 from app.zookeeper import paths
-from demo_easy_eventual import global_app_config, watch_global_config
-from demo_hard_quorum import quorum_read
 from lab.simulated.znode_tree import Node
 from proof.common.polling import until
 from proof.simulation.harness import RunSpec, SimulationHarness
@@ -18,7 +20,8 @@ from proof.simulation.workloads.worker_clients import MasterClient
 from proof.simulation.workloads.worker_process import WorkerHost
 from proof.simulation.workloads.worker_workload import WORKERS, is_healthy
 from tests.proof.simulation.playing import answer
-from tests.released import bytes_of, causal_store, job_in, recorded, text_of
+from tests.released import bytes_of, causal_store, recorded, text_of
+from tests.released.programs import upgraded
 
 PATIENCE_S = 60
 
@@ -26,7 +29,7 @@ PATIENCE_S = 60
 def store(release, folder):
     """Load a release's data, retry each upload, and return the initial job list and each job's outcome."""
     found, root, stage = recorded(release), Path(folder) / release, SimulationHarness(RunSpec("worker", 1))
-    add_job(found["programs"]["job.py"], root / "own jobs")
+    add_example_job(root / "own jobs")
     for name, data in found["files"].items():
         file = root / name.removeprefix("backups/")
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -42,22 +45,24 @@ def store(release, folder):
     became = [_became(cluster, job) for job in found["jobs"]]
     (docs_job,) = [job for job in found["jobs"] if job["name"] == "d.txt"]
     _, again = _became(cluster, docs_job | {"key": "new"})
-    value = quorum_read("by_hand", client=client).decode()
-    watch_global_config(*client.get(paths.CONFIG))
-    configuration = dict(global_app_config)
-    exec(found["programs"]["by_hand.py"], {"client": client})
+    with closing(Register(Replicas("by_hand", [client] * WORKERS), Quorum())) as register:
+        values = [register.read().value.decode()]
+        register.write(b"written today")
+        values.append(register.read().value.decode())
+    configuration = eventual.parse(client.get(paths.CONFIG)[0])
     causal = {"client": client}
     if "/stores" in found["znodes"]:
         exec(causal_store.READ, causal)
     return {
         "listed": listed, "cluster": about, "jobs": became, "again": again,
-        "configuration": configuration, "object": value, "causal": causal.get("result"),
+        "configuration": configuration, "object": values, "causal": causal.get("result"),
     }  # fmt: skip
 
 
-def add_job(program, folder):
+def add_example_job(folder):
+    """Add the job of the last release's guide, which every store has a result of."""
     folder.mkdir(parents=True)
-    folder.joinpath(f"{job_in(program)}.py").write_text(program, encoding="utf-8")
+    folder.joinpath("letters.py").write_text(upgraded("jobs/letters.py"), encoding="utf-8")
     jobs.__path__.append(str(folder))
 
 

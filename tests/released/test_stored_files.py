@@ -3,7 +3,6 @@
 import gzip
 import json
 import re
-from itertools import pairwise
 
 import pytest
 
@@ -11,7 +10,7 @@ from app.trace.reader import read_trace
 from app.viewer import replay_data
 from homework.instructor.batch_grading import Cache
 from lab.scenarios import Scenario, transcript
-from tests.released import HERE, RELEASES, files_of, unpacked
+from tests.released import HERE, RELEASES
 
 TRACES = sorted(HERE.glob("*/*.trace.gz"))
 SCENARIOS = sorted(HERE.glob("*/scenarios/*.txt"))
@@ -29,11 +28,8 @@ def test_each_kind_of_file_is_recorded_since_the_release_that_introduced_it(file
     assert files[0].is_relative_to(HERE / since)
 
 
-def test_no_release_stores_a_copy_of_a_file_that_it_inherits():
-    for previous, release in pairwise(RELEASES):
-        inherited = {unpacked(file.read_bytes()) for file in files_of(previous).values()}
-        for file in (HERE / release).rglob("[!.]*.*"):
-            assert unpacked(file.read_bytes()) not in inherited, file
+def test_there_is_one_folder_for_each_format_version_and_for_the_last_release():
+    assert {folder.name for folder in HERE.glob("[0-9]*")} == set(RELEASES)
 
 
 @pytest.mark.parametrize("file", SCENARIOS, ids=name_of)

@@ -1,19 +1,24 @@
-"""These tests check that every commit's changelog presents its version as a release."""
+"""These tests check the headings of the changelog."""
 
 import re
 import tomllib
 
 from tests.commands import ROOT
 from tests.docs.pages import prose
-from tests.released.commits import COMMITS
+from tests.released import LAST_RELEASE
 
 HEADINGS = re.findall(r"^## (.*)", prose("CHANGELOG.md"), re.M)
+RELEASED = HEADINGS[1:] if HEADINGS[0].endswith(" (unreleased)") else HEADINGS
 
 
-def test_every_heading_has_a_version_and_a_date():
-    assert [text for text in HEADINGS if not re.fullmatch(r"[\d.]+ \(\d{4}-\d\d-\d\d\)", text)] == []
+def test_every_release_has_a_version_and_a_date():
+    assert [text for text in RELEASED if not re.fullmatch(r"[\d.]+ \(\d{4}-\d\d-\d\d\)", text)] == []
 
 
-def test_the_headings_are_this_version_and_the_recorded_releases():
+def test_the_newest_release_is_this_version():
     version = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
-    assert [text.split()[0] for text in HEADINGS] == list(dict.fromkeys([version, *reversed(COMMITS)]))
+    assert RELEASED[0].split()[0] == version
+
+
+def test_the_recorded_release_is_the_one_before_the_first_section():
+    assert HEADINGS[1].split()[0] == LAST_RELEASE

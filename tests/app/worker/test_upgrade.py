@@ -1,10 +1,9 @@
-"""These tests downgrade the workers to an earlier release and upgrade them again, a few at a time.
+"""These tests downgrade the workers to the last release and upgrade them again, a few at a time.
 
 Every acknowledged job must finish, and every finished result must remain available.
 """
 
 import signal
-import subprocess
 import time
 
 import pytest
@@ -12,22 +11,18 @@ import pytest
 from tests.app.worker.conftest import PATIENCE_S, as_file, is_equalized, noise
 from tests.app.worker.forked_workers import WORKER, ForkedCommand
 from tests.commands import python
-from tests.k8s.test_documented_commands import lines_of
-from tests.released.commits import COMMITS, extract_release
+from tests.released.last_release import extract_release
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
-FIRST = "10.0"  # this release has no job history, and removes every result that it has no record of
-LAST_OF_EACH_MAJOR_VERSION = {release.partition(".")[0]: release for release in COMMITS}
 
-
-@pytest.fixture(params=[FIRST, *LAST_OF_EACH_MAJOR_VERSION.values()])
-def released(request, tmp_path):
-    """An earlier release, and the command that starts its worker with the installed packages."""
-    extract_release(request.param, tmp_path, "app")
+@pytest.fixture
+def released_worker(tmp_path):
+    """The command that starts a worker of the last release with the installed packages."""
+    extract_release(tmp_path, "app")
     # Otherwise the job process of each worker would compile the same files.
     python("-m", "compileall", "-q", tmp_path, check=True)
-    return request.param, ForkedCommand(tree=tmp_path)
+    return ForkedCommand(tree=tmp_path)
 
 
 class UploadedPictures:
@@ -67,33 +62,12 @@ class UploadedPictures:
         assert {*self.pictures} <= {job["id"] for job in self.cluster.of_master("/jobs").json()}
 
 
-def test_jobs_survive_a_rolling_downgrade_and_upgrade(released, cluster):
-    release, command = released
-    lines = [line.split(" -- ")[1] for line in lines_of("CHANGELOG.md") if "/shared/kept" in line]
-    protect, restore, remove = lines
-
-    def on_the_volume(line):
-        words = line.replace("/shared", str(cluster.workers.shared_dir)).split()
-        subprocess.run(words, check=True, timeout=60)
-
+def test_jobs_survive_a_rolling_downgrade_and_upgrade(released_worker, cluster):
     uploads = UploadedPictures(cluster)
     for _ in range(3):
         uploads.upload()
     uploads.ends_well()
-    if release == FIRST:
-        on_the_volume(protect)
-    uploads.upload()
-    uploads.ends_well()
-
-    uploads.leave_unfinished()
-    uploads.replace(command)
-    if release != FIRST:
+    for command in (released_worker, WORKER):
+        uploads.leave_unfinished()
+        uploads.replace(command)
         uploads.ends_well()
-
-    uploads.leave_unfinished()
-    uploads.replace(WORKER)
-    if release == FIRST:
-        on_the_volume(restore)
-        uploads.ends_well()  # a job that is still running would add a link while the folder is removed
-        on_the_volume(remove)
-    uploads.ends_well()
