@@ -136,9 +136,8 @@ def _replace_site() -> None:
 def main() -> int:
     """Build the site. Returns 0, or 2 after a one-line error, in which case an earlier site is unchanged."""
     if (problem := try_build(_replace_site)) is None:
-        print(
-            f"The site is built. Run `python3 -m http.server -d {INTO.name}`, and open http://localhost:8000/"
-        )
+        serve = f"python3 -m http.server -d {INTO.name} -b 127.0.0.1"
+        print(f"The site is built. Run `{serve}`, and open http://localhost:8000/")
         return 0
     print(f"make site: {problem}. The folder {INTO.name} was not changed.", file=sys.stderr)
     return 2

@@ -6,7 +6,7 @@ const WELL_KNOWN_EXTENSION = /\.(html|js|css|txt)$/;
 const STATIC_IMPORT = /^import .*"(\.\/[^"]+)";$/gm;
 
 export const OPENED_AS_FILE = `This page was opened as a file, and browsers do not run its scripts from a file. \
-Run "python3 -m http.server" in the site's folder, then open http://localhost:8000/.`;
+Run "python3 -m http.server -b 127.0.0.1" in the site's folder, then open http://localhost:8000/.`;
 
 export const STORAGE_BLOCKED_IN_LAB = `The lab needs a service worker, and this browser does not allow one here. \
 Allow site data (cookies) for this site, or open the page in a normal tab of its own.`;

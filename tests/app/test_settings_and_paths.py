@@ -35,6 +35,12 @@ def test_an_ipv6_address_is_written_in_brackets(tmp_path):
     assert local.url == "http://[fd00::7]:5000"
 
 
+@pytest.mark.parametrize("given", [{}, {"BIND": ""}, {"POD_IP": "192.0.2.1"}])
+def test_a_worker_listens_only_on_loopback_unless_bind_names_an_address(given, tmp_path):
+    folders = {"SHARED_DIR": str(tmp_path), "BACKUP_DIR": str(tmp_path)}
+    assert WorkerSettings.from_environment(folders | given).bind == "127.0.0.1"
+
+
 @pytest.mark.parametrize(("hosts", "is_chroot"), [("one:1,two:2/mine", True), ("http://mine", False)])
 def test_a_refused_chroot_is_named(hosts, is_chroot):
     with pytest.raises(BadSettingError) as refused:

@@ -59,7 +59,7 @@ def test_a_complete_build_replaces_the_old_site(old_site):
 def test_a_finished_build_says_how_to_open_the_site(old_site, monkeypatch, capsys):
     monkeypatch.setattr(site, "_replace_site", lambda: None)
     assert site.main() == 0
-    assert f"http.server -d {old_site.name}" in capsys.readouterr().out
+    assert f"http.server -d {old_site.name} -b 127.0.0.1" in capsys.readouterr().out
 
 
 def test_a_failed_build_leaves_the_old_site(old_site, monkeypatch, capsys):

@@ -43,7 +43,23 @@ def test_hardening_only_adds_an_admission_policy():
     added = {kind for kind, _ in hardened.keys() - base.keys()}
 
     assert all(hardened[name] == base[name] for name in base)
-    assert added == {"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}
+    assert added == {"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "Role", "RoleBinding"}
+
+
+def test_the_admission_policy_binds_only_an_account_that_the_overlay_marks():
+    objects = built(K8S / "hardening")
+    (mark,) = find(objects, "Role", "obey-own-label")["rules"]
+    (group,), (resource,), (verb,) = mark["apiGroups"], mark["resources"], mark["verbs"]
+    check = f"authorizer.group('{group}').resource('{resource}').namespace(request.namespace).check('{verb}')"
+    conditions = find(objects, "ValidatingAdmissionPolicy")["spec"]["matchConditions"]
+    assert f"{check}.allowed()" in [condition["expression"] for condition in conditions]
+
+
+@pytest.mark.parametrize("folder", [".", "overlays/multi-node", "hardening"])
+def test_one_server_has_another_selector_than_three(folder):
+    """Kubernetes refuses to change a selector."""
+    one, three = (find(built(K8S / name), "StatefulSet") for name in ("overlays/small", folder))
+    assert one["spec"]["selector"] != three["spec"]["selector"]
 
 
 def test_multi_node_overlay_uses_shared_storage_and_a_registry():

@@ -44,7 +44,7 @@ def test_a_tour_runs_over_ipv6(ipv6_hosts):
 
 def test_workers_listen_on_the_bind_address_or_on_both_families(ipv6_hosts, tmp_path):
     alone, everywhere = free_ports(2)
-    own = {alone: {"BIND": "::1"}, everywhere: {"POD_IP": "::1"}}  # their URLs come from these
+    own = {alone: {"BIND": "::1"}, everywhere: {"BIND": "::", "POD_IP": "::1"}}
     with ExitStack() as stack:
         for port, settings in own.items():
             name = f"six-{port}"
