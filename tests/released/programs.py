@@ -3,8 +3,7 @@
 import re
 
 from tests.commands import ROOT, python, surroundings
-from tests.released import HERE, LAST_RELEASE
-from tests.released.upgrades import PROGRAM_EDITS
+from tests.released import HERE, LAST_RELEASE, upgrade_steps
 
 PROGRAMS = HERE / LAST_RELEASE / "programs"
 SUFFIX = ".txt"  # keeps pytest and the formatter away from the recorded files
@@ -17,7 +16,7 @@ _OUTCOME = re.compile(
 def upgraded(name):
     """Return a recorded program's text after the changelog's upgrade steps."""
     text = (PROGRAMS / f"{name}{SUFFIX}").read_text(encoding="utf-8")
-    for old, new in PROGRAM_EDITS.get(name, {}).items():
+    for old, new in upgrade_steps()["programs"].get(name, {}).items():
         assert old in text, f"an upgrade step does not apply to {name}"
         text = text.replace(old, new)
     return text

@@ -8,13 +8,13 @@ import pytest
 from tests.commands import ROOT
 from tests.docs.test_commands import check_command
 from tests.homework import complaints
-from tests.released import LAST_RELEASE, recorded
+from tests.released import LAST_RELEASE, recorded, upgrade_steps
 from tests.released.documented_names import documented_names
 from tests.released.programs import outcome, upgraded_folder
-from tests.released.upgrades import COMMANDS, REMOVED_NAMES
 from tests.slow_cases import slow_if
 
 MANUAL = recorded(LAST_RELEASE, "manual.json")
+UPGRADES = upgrade_steps()
 SOLUTIONS = upgraded_folder("homework")
 
 
@@ -35,8 +35,8 @@ def test_a_correct_solution_passes_its_test_cases(name, tmp_path):
 @pytest.mark.parametrize(("line", "is_in_block"), MANUAL["commands"].items())
 def test_a_command_is_accepted(line, is_in_block):
     has_placeholder = re.search(r"guests|\b[A-Z]{4,}\b(?!=)", line)
-    check_command(COMMANDS.get(line, line), is_complete=is_in_block and not has_placeholder)
+    check_command(UPGRADES["commands"].get(line, line), is_complete=is_in_block and not has_placeholder)
 
 
 def test_no_documented_name_is_lost():
-    assert set(MANUAL["names"]) - documented_names(ROOT) == REMOVED_NAMES
+    assert set(MANUAL["names"]) - documented_names(ROOT) == set(UPGRADES["removed_names"])

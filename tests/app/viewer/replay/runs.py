@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.trace.reader import load_trace
-from app.viewer.replay.scene_packing import unpack
+from tests.app.viewer.replay.unpacking import unpack
 from tests.lab.testing.student_folder import new_folder, run_pytest
 
 TOP = Path(__file__).resolve().parents[4]
