@@ -22,3 +22,12 @@ def table(keys: Iterable[_Key], describe: Callable[[_Key], Data], columns: dict[
     numbers: dict[_Key, int] = {}
     rows = [numbers.setdefault(key, len(numbers)) for key in keys]
     return {"shared": [describe(key) for key in numbers], "rows": rows, "columns": columns}
+
+
+def records(stored: Data) -> list[Data]:
+    """Return the records of a table as objects."""
+    found = [stored["shared"][row].copy() for row in stored["rows"]]
+    for name, values in stored["columns"].items():
+        for record, value in zip(found, values, strict=True):
+            record[name] = value
+    return found

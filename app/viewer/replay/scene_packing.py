@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 
 from app.checker.operation_descriptions import natural_sort_key
 from app.trace import is_blocked
-from app.viewer.replay.record_tables import Data, table
+from app.viewer.replay.record_tables import Data, records, table
 from app.viewer.replay.storyboard import Bar, Details, Lane, Message, State, Step, Storyboard
 from app.viewer.replay.value_formatting import NO_COLOUR
 
@@ -39,6 +39,24 @@ def pack(board: Storyboard, witness: Collection[int], sources_of: Callable[[int 
         sources_of: Returns the indexes of the source lines for the number of a ``code`` event.
     """
     return _Packer(board, witness, sources_of).scene()
+
+
+def _expanded(part: Data) -> Data:
+    """Return a part with objects in place of its tables."""
+    exchanges = part["exchanges"]
+    return part | {
+        "steps": records(part["steps"]),
+        "states": [records(lane) for lane in part["states"]],
+        "messages": records(part["messages"]),
+        "exchanges": {
+            str(number): {
+                "title": exchanges["titles"][title],
+                "requests": [list(exchanges["requests"][request]) for request in requests],
+                "sources": exchanges["sources"][sources],
+            }
+            for number, title, sources, *requests in exchanges["rows"]
+        },
+    }
 
 
 def _present(**fields: Any) -> Data:

@@ -1,18 +1,20 @@
 """This module records demos and failed tests for the replay's tests. Each is recorded once per process."""
 
+import base64
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
+import zlib
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.trace.reader import load_trace
-from tests.app.viewer.replay.unpacking import unpack
+from app.viewer.replay.scene_packing import _expanded
 from tests.lab.testing.student_folder import new_folder, run_pytest
 
 TOP = Path(__file__).resolve().parents[4]
@@ -63,6 +65,11 @@ def random_test(hosts=""):
             contents = json.loads((folder / f"{seed}.json").read_text(encoding="utf-8"))
             runs.append((html, scene, dict(zip(steps, contents, strict=True))))
     return runs
+
+
+def unpack(part):
+    """Return a part of a scene as data, as the browser does."""
+    return part if isinstance(part, dict) else _expanded(json.loads(zlib.decompress(base64.b64decode(part))))
 
 
 def parts_of(scene):
