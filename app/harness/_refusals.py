@@ -35,12 +35,12 @@ def outcome_after(refusal: Exception, log: RequestLog) -> Literal["refused", "un
     """
     if any(not change.ready() or isinstance(change.exception, zk.NO_REPLY) for change in log.changes):
         return "unknown"
-    is_logged = any(refusal in _errors(request) for request in log.requests)
-    all_refused = all(any(map(refusal_in, _errors(change))) for change in log.changes)
+    is_logged = any(refusal in errors_of(request) for request in log.requests)
+    all_refused = all(any(map(refusal_in, errors_of(change))) for change in log.changes)
     return "refused" if is_logged and all_refused else "undecided"
 
 
-def _errors(request: Any) -> list[Exception]:
+def errors_of(request: Any) -> list[Exception]:
     """Return the errors in the reply to a request. A failed transaction has a list of them as its value."""
     parts = request.value if isinstance(request.value, list) else [request.exception]
     return [part for part in parts if isinstance(part, Exception)]

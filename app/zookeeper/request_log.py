@@ -21,12 +21,14 @@ class RequestLog:
         thread: The green thread that performs the operation.
         requests: All requests.
         changes: Those requests that ask for a change.
+        own_changes: Those changes that ``thread`` itself has sent.
     """
 
     def __init__(self) -> None:
         self.thread = getcurrent()
         self.requests: list[Any] = []
         self.changes: list[Any] = []
+        self.own_changes: list[Any] = []
 
 
 _open_logs: list[RequestLog] = []
@@ -50,3 +52,5 @@ def note_request(request: object, result: Any) -> None:
         log.requests.append(result)
         if isinstance(request, _CHANGES):
             log.changes.append(result)
+            if log.thread is getcurrent():
+                log.own_changes.append(result)

@@ -12,11 +12,44 @@ import time
 from functools import partial
 from unittest.mock import Mock, create_autospec
 
+import pytest
+
 async def writer(name="a"):
     assert False
 
 def plain(name="a"):
     return name
+
+def steps():
+    assert False
+    yield
+
+async def async_steps():
+    yield
+
+def test_run_with_yield(zookeeper):
+    zookeeper.run(plain, steps)
+
+def test_run_with_async_yield(zookeeper):
+    zookeeper.run(async_steps)
+
+def test_start_with_yield(zookeeper):
+    zookeeper.start(lambda: steps())
+
+def test_write_with_yield(zookeeper):
+    zookeeper.history(in_doubt=Exception).write("a", 1, partial(steps))
+
+def test_crash_at_once(zookeeper):
+    zookeeper.start(plain).crash()
+
+def test_pause_at_once_and_resume(zookeeper):
+    process = zookeeper.start(plain)
+    process.pause()
+    process.resume()
+
+def test_async_generator_that_is_read(zookeeper):
+    with pytest.raises(StopIteration):
+        zookeeper.run(async_steps)[0].asend(None).send(None)
 
 def test_run(zookeeper):
     zookeeper.run(writer, writer)
@@ -73,6 +106,11 @@ def test_exception_in_a_process(zookeeper):
 """
 WITHOUT_ASYNC = "writer is an `async def`, so its code has not run: define it without async"
 REMEDIES = {
+    "run_with_yield": "the code of steps has not run",
+    "run_with_async_yield": "the code of async_steps has not run",
+    "start_with_yield": "define it without yield",
+    "write_with_yield": "define it without yield",
+    "crash_at_once": "wait for its output",
     "run": WITHOUT_ASYNC,
     "run_with_a_partial": WITHOUT_ASYNC,
     "run_beside_a_long_function": WITHOUT_ASYNC,
@@ -106,7 +144,16 @@ def test_the_report_of_a_called_function_shows_the_line_of_the_test(failures):
     assert re.search(r'^> +zookeeper.run\(plain\("a"\)', failures["test_run_with_results"], re.M)
 
 
-@pytest.mark.parametrize("test", ["partial_and_bound_method", "mocks", "generator_that_is_read"])
+@pytest.mark.parametrize(
+    "test",
+    [
+        "partial_and_bound_method",
+        "mocks",
+        "generator_that_is_read",
+        "async_generator_that_is_read",
+        "pause_at_once_and_resume",
+    ],
+)
 def test_a_function_that_runs_is_accepted(failures, test):
     assert failures[f"test_{test}"] is None
 

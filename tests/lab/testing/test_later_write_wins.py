@@ -8,7 +8,6 @@ import pytest
 from app.checker.check_all_models import judge_all
 from app.checker.history import History, Operation, Recorder
 from lab._testing.recorded_history import RecordedHistory
-from tests.lab.testing.student_folder import new_folder, pytest_process
 from tests.lab.testing.write_order_reference import MODELS, Step, holds, random_steps
 
 
@@ -42,22 +41,24 @@ def test_exactly_the_violations_of_the_reference_are_found(model):
 
 
 @pytest.mark.parametrize("model", MODELS[:2])
-def test_exactly_the_passes_that_the_reference_denies_get_a_note(model):
-    histories = [(checked(steps, model, None), steps) for steps in GENERATED]
-    passes = [(history, steps) for history, steps in histories if history.verdict.outcome == "held"]
-    noted = [bool(history._notes) for history, _ in passes]
+def test_without_the_argument_a_history_passes_only_if_the_reference_agrees(model):
+    passes = [steps for steps in GENERATED if checked(steps, model, False).verdict.outcome == "held"]
+    fails = [checked(steps, model, None).verdict.outcome != "held" for steps in passes]
 
-    assert noted == [not holds(steps, model) for _, steps in passes]
-    assert any(noted)
-
-
-@pytest.mark.parametrize("later_write_wins", [None, False])
-def test_any_order_is_accepted_unless_the_later_write_wins(later_write_wins):
-    assert checked(STALE, "read your writes", later_write_wins).verdict.outcome == "held"
+    assert fails == [not holds(steps, model) for steps in passes]
+    assert any(fails)
 
 
-def test_false_hides_the_note():
-    assert not checked(STALE, "read your writes", False)._notes
+def test_false_accepts_any_order():
+    assert checked(STALE, "read your writes", False).verdict.outcome == "held"
+
+
+def test_a_result_that_depends_on_the_argument_asks_for_it():
+    verdict = checked(STALE, "read your writes", None).verdict
+
+    assert verdict.outcome == "in doubt"
+    assert "later_write_wins=True" in verdict.sentence
+    assert "later_write_wins=False" in verdict.sentence
 
 
 def test_a_slow_write_hides_no_stale_read():
@@ -105,22 +106,3 @@ def test_a_history_outside_the_fixture_still_asks_for_versions():
 def test_a_text_is_refused_as_the_argument():
     with pytest.raises(pytest.fail.Exception, match="True or False"):
         RecordedHistory(Recorder(), (), (), "no")
-
-
-def test_pytest_shows_the_note_once_and_passes(tmp_path):
-    (new_folder(tmp_path) / "test_stale.py").write_text(
-        """
-def test_stale(zookeeper):
-    history = zookeeper.history()
-    history.write("setup", "old", lambda: None)
-    history.write("user", "new", lambda: None)
-    for _ in range(2):
-        history.read("user", lambda: "old")
-        history.check("read your writes")
-""",
-        encoding="utf-8",
-    )
-    options = ("-q", "-Werror", "--zookeeper", "simulated", "--zookeeper-seeds", "3")
-    process = pytest_process(tmp_path, "test_stale.py", *options)
-
-    assert (process.returncode, process.stdout.count("later_write_wins=True")) == (0, 1), process.stdout

@@ -138,7 +138,9 @@ def test_story(zookeeper):
 
 def test_endless_processes_end_with_the_test(zookeeper):
     zookeeper.start(writer, "a")
-    zookeeper.start(idle).pause()
+    paused = zookeeper.start(idle)
+    time.sleep(0.01)
+    paused.pause()
 """
 ONE_LINE = {
     "missing_script": "there is no script 'missing.py'",

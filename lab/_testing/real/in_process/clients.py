@@ -59,7 +59,19 @@ def confine_chroots(module: Any) -> None:
 
     module._prefix_root = prefix
     module.KazooClient.chroot = _ChrootAttribute()
-    _wrap(module.KazooClient, unchroot=_unchroot)
+    _wrap(module.KazooClient, unchroot=_unchroot, set_hosts=_set_hosts)
+
+
+def _set_hosts(set_hosts: _Method, client: Any, hosts: Any, randomize_hosts: bool | None = None) -> None:
+    """Let a client keep its link. As in kazoo, the chroot that the program names must stay the same."""
+    from kazoo.exceptions import ConfigurationError
+    from kazoo.hosts import collect_hosts
+    from kazoo.protocol.paths import normpath
+
+    if (root := getattr(client, "_test_root", None)) is None:  # the constructor is calling
+        set_hosts(client, hosts, randomize_hosts)
+    elif normpath(collect_hosts(hosts)[1] or "").removeprefix(root) != client.chroot.removeprefix(root):
+        raise ConfigurationError("Changing chroot at runtime is not currently supported")
 
 
 def _unchroot(unchroot: _Method, client: Any, path: str) -> Any:
@@ -94,11 +106,6 @@ def _join(client: Any) -> None:
     client._test_pid = os.getpid()
     client._test_root = channel.settings()["root"]
     client.hosts = list(map(tuple, hosts))
-
-
-def _set_hosts(set_hosts: _Method, client: Any, *arguments: Any, **keywords: Any) -> None:
-    if not hasattr(client, "_test_number"):  # afterwards, the client keeps its link
-        set_hosts(client, *arguments, **keywords)
 
 
 def _start(start: _Method, client: Any, *arguments: Any, **keywords: Any) -> Any:
@@ -256,7 +263,6 @@ def _patch_kazoo(module: Any) -> None:
     _wrap(
         module.KazooClient,
         __init__=_initialize,
-        set_hosts=_set_hosts,
         start=_start,
         _call=_call,
         _notify_pending=_fail_requests,

@@ -1,0 +1,43 @@
+"""This module notices a function that has returned before its code ran, as one with ``yield`` does.
+
+Only the result of a call shows that for a lambda, a partial or a mock.
+"""
+
+import inspect
+from collections.abc import Callable
+from types import AsyncGeneratorType, GeneratorType
+from typing import Any
+
+import pytest
+
+
+def call_plainly(function: Callable[..., Any], *arguments: Any, may_yield: bool = False) -> Any:
+    """Call ``function`` with the ``arguments``. Return its result, but fail the test if its code has not run.
+
+    Args:
+        function: What the test has handed over.
+        *arguments: Its arguments.
+        may_yield: Whether to accept a generator, because the test receives it and may read it.
+    """
+    result = function(*arguments)
+    if inspect.iscoroutine(result):
+        result.close()
+        pytest.fail(f"{result.__name__} is an `async def`, so its code has not run: define it without async")
+    if not may_yield and is_unread(result):
+        pytest.fail(f"{never_ran(result)}: define it without yield, or write `lambda: list(f(x))`")
+    return result
+
+
+def is_unread(result: object) -> bool:
+    """Return whether ``result`` is a generator whose code has not begun."""
+    if type(result) is GeneratorType:  # isinstance would believe a mock
+        return inspect.getgeneratorstate(result) == inspect.GEN_CREATED
+    if type(result) is AsyncGeneratorType and (frame := result.ag_frame) is not None:
+        return frame.f_lineno == frame.f_code.co_firstlineno  # Python 3.11 has no getasyncgenstate
+    return False
+
+
+def never_ran(generator: Any) -> str:
+    """Return the first half of the message about an unread generator."""
+    name = generator.__name__.replace("<genexpr>", "a generator expression")
+    return f"the code of {name} has not run, because nothing has read the generator"
