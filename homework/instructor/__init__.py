@@ -3,8 +3,8 @@
 The command has three steps, and each step passes a plain value to the next.
 
 1. Plan (``grading_plan``). Read the archive (``archive``, ``platform_file_names``, ``submissions``) and the
-   gradebook (``gradebook_csv``, ``gradebook_columns``), and match the two (``student_matching``). No
-   student's code runs.
+   gradebook (``gradebook_csv``, ``roster``, ``gradebook_columns``), and match the two (``student_matching``,
+   ``platform_ids``, ``column_readings``). No student's code runs.
 2. Grade (``batch_grading``). Run the grader on each submission, in ``containers`` or in ``local_processes``.
 3. Report (``grade_export``, ``similarity``). Write the table, the gradebook and the feedback files.
 """

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
 
+from homework.grading.find_solution import MAX_SOLUTION_MIB
 from homework.instructor import PlanError
 
 RESULTS_MARKER = ".collect-results"  # a folder with this file is our own output, not a student's
@@ -125,24 +126,29 @@ class _Reader:
         except _ZIP_ERRORS as error:
             return Unreadable(f"cannot be unpacked ({error})")
         with archive:
-            members = [(_path_parts(member), member) for member in archive.infolist()]
-            for parts, _ in members if not nesting else ():
-                if hidden := [index for index, part in enumerate(parts) if _is_clutter(part)]:
-                    self._skipped.add(tuple(parts[: hidden[0] + 1]))
-            members = [(parts, member) for parts, member in members if not any(map(_is_clutter, parts))]
-            size = sum(member.file_size for _, member in members if _is_needed(member.filename))
-            if nesting and (size > MAX_STUDENT_BYTES or len(members) > MAX_STUDENT_FILES):
+            members = [(self._visible_part(member, nesting), member) for member in archive.infolist()]
+            files = [member for parts, member in members if parts and parts[-1]]
+            size = sum(member.file_size for member in files if _is_needed(member.filename))
+            if nesting and (size > MAX_STUDENT_BYTES or len(files) > MAX_STUDENT_FILES):
                 return Unreadable("is too large to be unpacked")
             tree: Tree = {}
             for parts, member in members:
-                if parts and len(parts) <= _MAX_FOLDER_DEPTH:
+                if parts:
                     self._add(tree, parts, archive, member, nesting)
         return tree
+
+    def _visible_part(self, member: zipfile.ZipInfo, nesting: int) -> list[str]:
+        """Return a member's path. A hidden member leaves its folder, which may be all that a student sent."""
+        parts = _path_parts(member)
+        hidden = next((index for index, part in enumerate(parts) if _is_clutter(part)), None)
+        if hidden is not None and not nesting:
+            self._skipped.add(tuple(parts[: hidden + 1]))
+        return parts if hidden is None else [*parts[:hidden], ""]
 
     def _add(
         self, tree: Tree, parts: list[str], archive: zipfile.ZipFile, member: zipfile.ZipInfo, nesting: int
     ) -> None:
-        *folders, name = parts
+        *folders, name = parts[: _MAX_FOLDER_DEPTH + 1]
         duplicate = Unreadable("is in the archive twice")
         for folder in filter(None, folders):
             inner = tree.setdefault(folder, {})
@@ -150,7 +156,9 @@ class _Reader:
                 tree[folder] = duplicate
                 return
             tree = inner
-        if name in tree and (_is_needed(name) or tree[name] is not None):
+        if name and len(parts) > _MAX_FOLDER_DEPTH:
+            tree[name] = Unreadable("is nested too deeply")
+        elif name in tree and (_is_needed(name) or tree[name] is not None):
             tree[name] = duplicate
         elif name:
             self._spend(0, files=1)
@@ -158,7 +166,8 @@ class _Reader:
             tree[name] = content if isinstance(content, Unreadable) else self._file(name, content, nesting)
 
     def _extract(self, archive: zipfile.ZipFile, member: zipfile.ZipInfo) -> Path | Unreadable:
-        if member.file_size > MAX_STUDENT_BYTES:
+        is_archive = member.filename.lower().endswith(".zip")
+        if member.file_size > (MAX_STUDENT_BYTES if is_archive else MAX_SOLUTION_MIB << 20):
             return Unreadable("is too large to be unpacked")
         self._spend(member.file_size, files=0)
         try:

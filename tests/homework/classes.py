@@ -29,22 +29,33 @@ ONE = "Student Øne_11_assignsubmission_file/"
 TWO = "Student Two_12_assignsubmission_file/"
 
 
+def solution(word):
+    """Return a file that counts as work on ``quorum``, and that carries a word."""
+    return f"adopts = '{word}'"
+
+
+def word_in(file):
+    return file.read_text(encoding="utf-8").removeprefix("adopts = '").removesuffix("'")
+
+
 def zipped(files):
+    """Return a zip file. A Python file whose content is one word becomes a solution with that word."""
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         for name, content in files.items():
-            archive.writestr(name, content)
+            is_word = name.endswith(".py") and isinstance(content, str) and content.isalnum()
+            archive.writestr(name, solution(content) if is_word else content)
     return packed.getvalue()
 
 
 class FakeRunner:
-    """Gives a solution the score that is its whole content. It prints nothing for any other content."""
+    """Gives a solution the score that is its word. It prints nothing for any other word."""
 
     def __init__(self):
         self.graded = []
 
     def run(self, task, _secret):
-        content = task.files[f"{task.assignment}.py"].read_text(encoding="utf-8")
+        content = word_in(task.files[f"{task.assignment}.py"])
         self.graded.append(content)
         if content == "interrupt":
             raise KeyboardInterrupt
@@ -79,9 +90,9 @@ def use_fake_grader(monkeypatch, folder):
     monkeypatch.setattr(collect.grade_export, "similarity_lines", lambda _: [])
 
 
-def plan_and_fill(scores, sheet, **choices):
-    """Return the plan and the graded sheet, given the score of each folder and the bytes of the sheet."""
-    files = {f"{folder}/quorum.py": str(score) for folder, score in scores.items()}
+def plan_and_fill(scores, sheet, others=(), **choices):
+    """Return the plan and the graded sheet, given each folder's score, the sheet's bytes and other files."""
+    files = {f"{folder}/quorum.py": str(score) for folder, score in scores.items()} | dict(others)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         (folder / "class.zip").write_bytes(zipped(files))

@@ -23,7 +23,7 @@ from proof import mutants
 from proof.mutants import copy_source_tree
 from tests.conftest import ROOT
 from tests.homework import handed_in, quorum_answers
-from tests.homework.classes import MOODLE, ONE, TWO, FakeRunner, zipped
+from tests.homework.classes import MOODLE, ONE, TWO, FakeRunner, solution, zipped
 from tests.homework.habits import with_habits
 
 RIGHT = quorum_answers.RIGHT
@@ -108,9 +108,15 @@ def test_bad_input_is_refused_before_any_grading(runner, options):
     assert runner.graded == []
 
 
+def test_an_option_for_the_gradebook_needs_the_gradebook(runner):
+    with pytest.raises(SystemExit, match="2"):
+        run({ONE + "quorum.py": "40"}, "--points", "20")
+    assert runner.graded == []
+
+
 def test_the_plan_alone_grades_and_writes_nothing(runner, capsys):
     assert run({ONE + "quorum.py": "40"}, "--sheet", "sheet.csv", "--plan") == 0
-    assert "handed in nothing: Student Two 12\n" in capsys.readouterr().err
+    assert "handed in nothing: Participant 12 Student Two\n" in capsys.readouterr().err
     assert runner.graded == []
     assert sorted(path.name for path in Path().iterdir()) == ["class.zip", "grader.py", "sheet.csv"]
 
@@ -157,13 +163,15 @@ def test_a_file_that_cannot_be_loaded_is_listed_and_explained_once(capsys):
 
 
 @pytest.mark.usefixtures("runner")
-@pytest.mark.parametrize("doubt", ["no maximum was found", "please check who", "not on the sheet: hw-eve"])
-def test_a_request_to_check_is_repeated_after_the_grading(capsys, doubt):
+@pytest.mark.parametrize("path", ["hw-eve/quorum.py", "eve.pdf"])
+def test_a_skipped_submission_is_named_again_after_the_grading(capsys, path):
     Path("own.csv").write_text("Login,Grade\nalice,\nbob,\n", encoding="utf-8")
-    run(
-        {"hw-alice/quorum.py": "40", "hw-bob/quorum.py": "50", "hw-eve/quorum.py": "50"}, "--sheet", "own.csv"
-    )
-    assert doubt in capsys.readouterr().err.partition("has the grades")[2]
+    files = {"hw-alice/quorum.py": "40", "hw-bob/quorum.py": "50", path: "50"}
+    options = "--sheet", "own.csv", "--points", "10"
+    with pytest.raises(SystemExit, match="2"):
+        run(files, *options)
+    run(files, *options, "--skip-unmatched")
+    assert "eve" in capsys.readouterr().err.partition("has the grades")[2]
 
 
 @pytest.mark.usefixtures("runner")
@@ -173,9 +181,9 @@ def test_canvas_gets_the_feedback_for_the_upload_with_the_solution():
         assert archive.namelist() == ["one_11_90_feedback.txt"]
 
 
-def test_a_zero_for_a_missing_solution_is_listed(runner, capsys):
+def test_a_submission_without_a_solution_is_listed(runner, capsys):
     run({ONE + "quorum.py": "100", TWO + "onlinetext.html": ""})
-    assert "got 0: Student Two 12: no solution" in capsys.readouterr().err
+    assert "no grade was given: Student Two 12: no solution" in capsys.readouterr().err
 
 
 def test_the_weights_reach_the_grader_and_the_cache_key():
@@ -190,7 +198,7 @@ def test_similar_names_get_separate_feedback_files():
 @pytest.mark.usefixtures("runner")
 def test_the_results_folder_is_not_taken_for_a_student():
     Path("a").mkdir()
-    Path("a/quorum.py").write_text("40", encoding="utf-8")
+    Path("a/quorum.py").write_text(solution("40"), encoding="utf-8")
     for _ in range(2):
         main(["collect", ".", "--csv", "table.csv"])
     assert table() == {"a": "40"}
@@ -283,7 +291,7 @@ def test_hostile_solutions_get_a_row_each_and_affect_nobody(tmp_path, monkeypatc
     (folder / "right" / "mine.py").write_text(with_habits(RIGHT, "newest"), encoding="utf-8")
 
     assert main(["collect", str(folder), "--csv", "table.csv"]) == 0
-    assert table() == dict.fromkeys([*HOSTILE, "nobody"], "0") | {"right": "100", "wrong": "13"}
+    assert table() == dict.fromkeys(HOSTILE, "0") | {"nobody": "", "right": "100", "wrong": "13"}
     for name, (_, reason) in HOSTILE.items():
         assert re.search(reason, table("witness")[name])
     for name, source in sources.items():

@@ -9,13 +9,13 @@ from homework.instructor import PlanError
 from tests.homework.classes import MOODLE, ONE, plan_and_fill
 from tests.homework.test_own_sheets import assert_graded, filled, folders, sheet
 
-# The heading of an assignment in Blackboard, Brightspace and Moodle's gradebook, and the resulting maximum.
-MAXIMA = {
-    "{} [Total Pts: 20 Score] |7002": 20,
-    "{} Points Grade <Numeric MaxPoints:20 Weight:10>": 20,
-    "Assignment: {} (Real)": 100,
-}
-each_platform = pytest.mark.parametrize("heading", MAXIMA, ids=["Blackboard", "Brightspace", "Moodle"])
+# The heading of an assignment in Blackboard, Brightspace and Moodle's gradebook.
+HEADINGS = [
+    "{} [Total Pts: 20 Score] |7002",
+    "{} Points Grade <Numeric MaxPoints:20 Weight:10>",
+    "Assignment: {} (Real)",
+]
+each_platform = pytest.mark.parametrize("heading", HEADINGS, ids=["Blackboard", "Brightspace", "Moodle"])
 
 
 def assert_refused(cause, *headings, **choices):
@@ -28,7 +28,7 @@ def assert_refused(cause, *headings, **choices):
 @pytest.mark.parametrize("title", ["HW 1", "Lab [2] (quorums)", "实验二", "Grade"])
 def test_the_title_of_an_assignment_chooses_its_column(heading, title):
     headings = ",".join(["Login", *map(heading.format, [f"{title}0", title, f"Late {title}"])])
-    assert_graded("{login}", headings, "{login},,{grade},", MAXIMA[heading], column=title.lower())
+    assert_graded("{login}", headings, "{login},,{grade},", column=title.lower())
 
 
 @each_platform
@@ -40,7 +40,7 @@ def test_a_title_fills_only_its_own_column_of_a_generated_export(heading, seed):
     wanted = choose.choice(titles)
     headings = ",".join(["Login", *map(heading.format, titles)])
     cells = ["{grade}" if title == wanted else choose.choice(["", "7"]) for title in titles]
-    assert_graded("{login}", headings, ",".join(["{login}", *cells]), MAXIMA[heading], column=wanted)
+    assert_graded("{login}", headings, ",".join(["{login}", *cells]), column=wanted)
 
 
 @each_platform
@@ -56,7 +56,7 @@ def test_two_equal_titles_are_refused(heading):
 
 @each_platform
 def test_the_title_grade_is_not_chosen_without_the_option(heading):
-    assert_refused("no columns", heading.format("Grade"))
+    assert_refused("--column", heading.format("Grade"))
 
 
 @pytest.mark.parametrize(
@@ -69,11 +69,6 @@ def test_the_title_of_a_calculated_total_is_refused(heading):
 @pytest.mark.parametrize("scale", ["20", "20 Letter", "20 Complete/Incomplete", "0 Text"])
 def test_the_title_of_a_blackboard_column_with_an_unknown_scale_is_refused(scale):
     assert_refused("no columns", f"Quorum [Total Pts: {scale}] |7002", column="Quorum")
-
-
-@each_platform
-def test_a_title_does_not_choose_the_column_for_comments(heading):
-    assert_refused("--feedback-column", "Grade", heading.format("Essay"), feedback_column="Essay")
 
 
 CHINESE = "学号,姓名,实验二\n2026000,学生甲,\n2026001,学生乙,\n"
@@ -92,9 +87,10 @@ def test_an_error_that_a_code_page_may_have_caused_asks_for_utf_8(folder, column
     assert "UTF-8" in error_of(folder, CHINESE.encode("gbk"), column=column)
 
 
-@pytest.mark.parametrize("folder", ["2026000", "学生甲"])
-def test_the_sheet_is_graded_after_it_was_saved_as_utf_8(folder):
-    _, graded = plan_and_fill({folder: 50}, CHINESE.encode("utf-8-sig"), column="实验二")
+@pytest.mark.parametrize(("folder", "author"), [("2026000", "学号"), ("学生甲", "姓名")])
+def test_the_sheet_is_graded_after_it_was_saved_as_utf_8(folder, author):
+    choices = {"column": "实验二", "match_columns": [author], "points": Decimal(100)}
+    _, graded = plan_and_fill({folder: 50}, CHINESE.encode("utf-8-sig"), **choices)
     assert graded == CHINESE.replace("甲,", "甲,50").encode("utf-8-sig")
 
 
@@ -103,11 +99,10 @@ def test_the_sheet_is_graded_after_it_was_saved_as_utf_8(folder):
     [
         (ONE.rstrip("/"), MOODLE.encode("cp1252"), {"points": Decimal(5)}),
         (ONE.rstrip("/"), MOODLE.encode("cp1252"), {"column": "Grades"}),
-        ("4711", "ID,Übung\n4711,3\n".encode("cp1252"), {"column": "Übung"}),
         ("2026000", CHINESE.encode(), {"column": "实验三"}),
         ("学生丁", CHINESE.encode("utf-16"), {"column": "实验二"}),
     ],
-    ids=["other maximum", "headings in ASCII", "existing grade", "UTF-8", "UTF-16"],
+    ids=["other maximum", "headings in ASCII", "UTF-8", "UTF-16"],
 )
 def test_an_unrelated_error_does_not_mention_the_encoding(folder, content, choices):
     assert "UTF-8" not in error_of(folder, content, **choices)

@@ -4,6 +4,7 @@ import csv
 import io
 import random
 import re
+from decimal import Decimal
 from html.parser import HTMLParser
 
 import pytest
@@ -37,7 +38,7 @@ def filled(tmp_path):
     def fill(sheet):
         (tmp_path / "class.zip").write_bytes(zipped({ONE + "quorum.py": "work"}))
         (tmp_path / "sheet.csv").write_bytes(sheet.encode())
-        choices = Choices(feedback_column="Comment" if sheet == PLAIN else None)
+        choices = Choices("Grade", "Comment" if sheet == PLAIN else None, Decimal(20))
         plan = make_plan(tmp_path / "class.zip", "quorum", tmp_path / "sheet.csv", choices, tmp_path)
         for comment in COMMENTS:
             outcome = Outcome(Task(plan.tasks[0].student, "quorum", problem=comment))

@@ -146,6 +146,12 @@ def test_the_workflows_pass_actionlint(tmp_path):
     assert linted.stdout == ""
 
 
+def test_secret_runs_cannot_be_revealed_without_a_secret(capsys):
+    with pytest.raises(SystemExit, match="2"):
+        main(["quorum", "--reveal-secret-runs"])
+    assert "needs a secret" in capsys.readouterr().err
+
+
 def test_an_oversized_solution_is_refused_unread(tmp_path, capsys):
     with (tmp_path / "quorum.py").open("wb") as file:
         file.truncate((MAX_SOLUTION_MIB << 20) + 1)

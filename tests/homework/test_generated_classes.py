@@ -160,7 +160,8 @@ def read(file):
 def grades(layout, files, students):
     with Path("sheet.csv").open("w", encoding="utf-8", newline="") as sheet:
         csv.writer(sheet).writerows(sheet_of(layout, students))
-    run(files, "--sheet", "sheet.csv")
+    authors = ["--match-column", "Number"] if layout in ("folders", "files", "gradescope") else []
+    run(files, "--sheet", "sheet.csv", "--points", "100", *authors)
     return [row[2] for row in read("sheet-graded.csv")[-len(students) :]]
 
 
@@ -204,7 +205,7 @@ def test_exchanged_ids_stop_the_command(layout, capsys):
         exchanged = [replace(one, number=two.number), replace(two, number=one.number), *others]
         with pytest.raises(SystemExit, match="2"):
             grades(layout, archive_of(layout, exchanged, chance), students)
-        assert "has the ID of" in capsys.readouterr().err
+        assert "no row matches" in capsys.readouterr().err
 
 
 def moodle_recipient(path):

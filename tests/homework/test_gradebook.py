@@ -36,11 +36,14 @@ def fill(tmp_path):
     return filled
 
 
-@pytest.mark.parametrize(
-    "encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252", "cp850"]
-)
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32", "cp1252", "cp850"])
 def test_the_encoding_is_kept(fill, encoding):
     assert fill(FROM_MOODLE, MOODLE.encode(encoding)) == MOODLE_FILLED.encode(encoding)
+
+
+def test_the_byte_order_is_kept(fill):
+    filled = fill(FROM_MOODLE, f"\ufeff{MOODLE}".encode("utf-16-be"))
+    assert filled == f"\ufeff{MOODLE_FILLED}".encode("utf-16-be")
 
 
 @pytest.mark.parametrize(
@@ -74,7 +77,7 @@ def test_each_member_of_a_group_gets_its_grade_although_its_id_is_a_students(fil
     assert filled == MOODLE.replace("Red,,20.00,-,", "Red,20,20.00,-,All tests passed.")
 
 
-@pytest.mark.parametrize("folder", ["Participant_11_assignsubmission_file", "Øne_11", "Student Øne"])
+@pytest.mark.parametrize("folder", ["Participant_11_assignsubmission_file", "Student Øne"])
 def test_anonymous_and_hand_made_folders_reach_their_row(fill, folder):
     assert fill({f"{folder}/quorum.py": "100"}, MOODLE) == MOODLE_FILLED
 
@@ -82,7 +85,7 @@ def test_anonymous_and_hand_made_folders_reach_their_row(fill, folder):
 def test_a_gradescope_submission_is_matched_by_the_universitys_id(fill):
     metadata = "submission_5:\n  :submitters:\n  - :name: Somebody\n    :sid: '0012'\n  :score: 0.0\n"
     files = {"export/submission_metadata.yml": metadata, "export/submission_5/quorum.py": "37"}
-    assert fill(files, CANVAS) == CANVAS_FILLED
+    assert fill(files, CANVAS, match_columns=["SIS User ID"]) == CANVAS_FILLED
 
 
 def test_any_other_sheet_is_matched_by_user_name(fill):
@@ -99,29 +102,18 @@ def test_a_name_in_another_script_reaches_its_row(fill, encoding):
     assert filled == MOODLE_FILLED.replace("Student Øne", "Иван Петров").encode(encoding, "replace")
 
 
-def test_a_canvas_group_gives_its_grade_to_the_member_in_its_name(fill):
-    assert fill({"redteam_11_90_quorum.py": "37"}, CANVAS) == CANVAS_FILLED
-
-
-def test_the_plan_points_out_a_canvas_name_that_differs(fill, tmp_path):
-    fill({"redteam_11_90_quorum.py": "37", "twostudent_12_91_quorum.py": "37"}, CANVAS)
-    plan = make_plan(tmp_path / "class.zip", "quorum", tmp_path / "sheet.csv", Choices(), tmp_path)
-    (line,) = (line for line in describe(plan) if "names differ" in line)
-    assert "redteam 11" in line
-
-
 def test_a_word_that_all_folders_share_is_not_a_name(fill):
-    filled = fill({"hw_1/quorum.py": "10", "hw_2/quorum.py": "20"}, "ID,Name,Grade\n1,Alice,\n2,Bob,\n")
+    files = {"hw_1/quorum.py": "10", "hw_2/quorum.py": "20"}
+    filled = fill(files, "ID,Name,Grade\n1,Alice,\n2,Bob,\n", match_columns=["ID"], points=Decimal(100))
     assert filled == "ID,Name,Grade\n1,Alice,10\n2,Bob,20\n"
 
 
-def test_the_status_of_an_anonymous_worksheet_is_not_shown_as_a_name(fill, tmp_path):
+def test_an_anonymous_worksheet_may_be_translated(fill):
     sheet = (
         "ID,Status,Bewertung,Bestwertung\nTeilnehmer/in11,Abgegeben,,20\nTeilnehmer/in12,Keine Abgabe,,20\n"
     )
-    fill({"Teilnehmerin_11_assignsubmission_file/quorum.py": "100"}, sheet)
-    plan = make_plan(tmp_path / "class.zip", "quorum", tmp_path / "sheet.csv", Choices(), tmp_path)
-    assert "handed in nothing: 12" in describe(plan)
+    filled = fill({"Teilnehmerin_11_assignsubmission_file/quorum.py": "100"}, sheet)
+    assert filled == sheet.replace("Abgegeben,", "Abgegeben,20")
 
 
 def test_the_plan_lists_the_students_whom_moodles_worksheet_calls_late(fill, tmp_path):
@@ -140,7 +132,7 @@ def test_a_comment_names_every_function_that_lost_points(fill, tmp_path):
     fill(FROM_MOODLE, MOODLE)
     plan = make_plan(tmp_path / "class.zip", "quorum", tmp_path / "sheet.csv", Choices(), tmp_path)
     statuses = {"newest": "failed", "next_version": "passed", "adopts": "unwritten"}
-    functions = [FunctionResult(name=name, status=status, message="No.") for name, status in statuses.items()]
+    functions = [FunctionResult(name=name, status=status, message="No") for name, status in statuses.items()]
     outcome = Outcome(plan.tasks[0], scored("quorum", functions, [Run(), Run()]))
     filled = filled_gradebook(plan, plan.gradebook, [outcome]).decode()
     assert "newest: No. Functions that lost points: newest, adopts." in filled
@@ -164,29 +156,30 @@ def test_existing_grades_are_replaced_on_request(fill):
         (FROM_CANVAS, CANVAS, {"points": Decimal(5)}, "--points"),
         (FROM_CANVAS, CANVAS.replace("50.00", "0.00"), {}, "--points"),
         (FROM_CANVAS, CANVAS.replace("50.00", ""), {}, "--points"),
-        ({"two_11_90_quorum.py": "1"}, CANVAS, {}, "the name of"),
-        ({"Группа А_11_assignsubmission_file/quorum.py": "1"}, IN_RUSSIAN, {}, "another name"),
+        ({"two_11_90_quorum.py": "1"}, CANVAS, {}, "has its ID"),
+        ({"redteam_11_90_quorum.py": "1"}, CANVAS, {"skip_unmatched": True}, "each member"),
+        ({"Группа А_11_assignsubmission_file/quorum.py": "1"}, IN_RUSSIAN, {}, "has its ID"),
         (
             {"Группа А_11_assignsubmission_file/quorum.py": "1"},
             IN_RUSSIAN.encode("cp1251"),
             {},
-            "another name",
+            "has its ID",
         ),
         (
             {"Alice_2/quorum.py": "1", "Bob_1/quorum.py": "2"},
             "ID,Name,Grade\n1,Alice,\n2,Bob,\n",
             {},
-            "name of",
+            "no row matches",
         ),
-        ({"Li_1_quorum.py": "1"}, "Nr,Имя,Grade\n1,Alice,\n2,Bob,\n", {}, "another name"),
-        ({"Ann_2/quorum.py": "1"}, "ID,Name,Grade\n1,Ann,\n2,Ann Lee,\n", {}, "name of"),
-        ({"कमल_1/quorum.py": "1"}, "ID,Name,Grade\n1,कमला,\n", {}, "another name"),
-        (FROM_CANVAS, CANVAS.replace(",12,", ",11,"), {}, "2 rows"),
-        (FROM_CANVAS, MOODLE, {}, "same platform"),
-        ({"anon_x_90_quorum.py": "1"}, CANVAS, {}, "anonymous"),
-        ({"one_99_90_quorum.py": "1"}, CANVAS, {}, "no submission matches"),
-        ({"Green_13_assignsubmission_file/quorum.py": "1"}, MOODLE, {}, "group column"),
-        (FROM_MOODLE | {"Øne_11/quorum.py": "1"}, MOODLE, {}, "remove one"),
+        ({"Li_1_quorum.py": "1"}, "Nr,Имя,Grade\n1,Alice,\n2,Bob,\n", {}, "--match-column"),
+        ({"Ann_2/quorum.py": "1"}, "ID,Name,Grade\n1,Ann,\n2,Ann Lee,\n", {}, "--match-column"),
+        ({"कमल_1/quorum.py": "1"}, "ID,Name,Grade\n1,कमला,\n", {}, "--match-column"),
+        (FROM_CANVAS, CANVAS.replace('Two, Student",12', 'One, Student",11'), {}, "several rows"),
+        (FROM_CANVAS, MOODLE, {}, "no row matches"),
+        ({"anon_x_90_quorum.py": "1"}, CANVAS, {}, "no IDs"),
+        ({"one_99_90_quorum.py": "1"}, CANVAS, {}, "no row matches"),
+        ({"Green_13_assignsubmission_file/quorum.py": "1"}, MOODLE, {}, "each member"),
+        (FROM_MOODLE | {"Student Øne/quorum.py": "1"}, MOODLE, {}, "keep only one"),
         ({ONE + "pair.py": "1"}, MOODLE, {}, "--only"),
         (FROM_MOODLE, MOODLE.replace("Maximum Grade", "Scale"), {}, "scale"),
         (FROM_MOODLE, MOODLE.encode("utf-16")[:-1], {}, "cut off"),
@@ -220,9 +213,3 @@ def test_comments_of_several_lines_are_no_scale(fill, others, second):
         f'Participant 11,Student Øne,{{}},"one\ntwo"\nParticipant 12,Student Two,,{second}\n'
     )
     assert fill(FROM_MOODLE, sheet.format(""), points=Decimal(10)) == sheet.format(10)
-
-
-def test_a_translated_worksheet_with_reordered_columns_is_refused_for_that_cause(fill):
-    sheet = "Vollständiger Name,Bestwertung,ID,Bewertung\nStudent Øne,20.00,Teilnehmer/in11,\n"
-    with pytest.raises(PlanError, match="reordered columns"):
-        fill(FROM_MOODLE, sheet)

@@ -80,7 +80,15 @@ def test_two_natural_one_line_functions_are_not_reported(tmp_path):
         "def next_version(answers, write_id):\n"
         "    return Version(newest(answers).version.counter + 1, write_id)\n"
     )
-    assert report(tmp_path, {"a": {"quorum.py": code}, "b": {"quorum.py": code}}, "quorum") == []
+    assert report(tmp_path, {"a": {"quorum.py": code}, "b": {"quorum.py": f"# Mine\n{code}"}}, "quorum") == []
+
+
+def test_identical_files_are_named_inside_a_group(tmp_path):
+    code = ANSWERS["register"].RIGHT
+    texts = {"a": code, "b": f"# Mine\n{code}", "c": code.replace("\n", "\r\n")}
+    identical, group = report(tmp_path, {name: {"register.py": texts[name]} for name in texts}, "register")
+    assert identical == "identical files: a and c, register"
+    assert "a and b and c" in group
 
 
 def test_a_groups_percentage_does_not_depend_on_the_order_of_the_students():

@@ -11,7 +11,7 @@ from homework.instructor.grading_plan import describe, make_plan
 from homework.instructor.platform_file_names import Platform
 from tests.commands import ROOT
 from tests.homework import quorum_answers
-from tests.homework.classes import ONE, TWO, zipped
+from tests.homework.classes import ONE, TWO, solution, word_in, zipped
 
 FIRST, SECOND = "attempt_2026-12-01-10-00-00", "attempt_2026-12-02-10-00-00"
 STARTER, WORK = (ROOT / "homework" / "quorum.py").read_text("utf-8"), quorum_answers.RIGHT
@@ -28,7 +28,7 @@ def plan_of(tmp_path):
 
 
 def solutions(plan):
-    return {task.student: task.files["quorum.py"].read_text() if task.files else None for task in plan.tasks}
+    return {task.student: word_in(task.files["quorum.py"]) if task.files else None for task in plan.tasks}
 
 
 @pytest.mark.parametrize(
@@ -225,13 +225,40 @@ def test_a_module_loses_the_uuid_of_its_ninth_upload_to_canvas(plan_of, last):
 
 
 def test_a_solution_outside_the_students_folders_is_reported(plan_of):
-    assert plan_of({"quorum.py": "", "notes.txt": "", "a/quorum.py": ""}).loose_files == ["quorum.py"]
+    files = {"quorum.py": "", "Bob.pdf": "", "index.html": "", "a/quorum.py": ""}
+    assert plan_of(files).loose_files == ["quorum.py", "Bob.pdf"]
+
+
+@pytest.mark.parametrize("path", ["x/" * 60 + "quorum.py", ".hidden/quorum.py"], ids=["deep", "hidden"])
+def test_a_student_whose_only_file_is_not_read_gets_no_grade(plan_of, path):
+    plan = plan_of({f"a/{path}": "a", "b/quorum.py": "b"})
+    assert [task.student for task in plan.tasks if task.needs_review] == ["a"]
+
+
+def test_a_module_that_a_browser_and_canvas_have_renamed_is_found(plan_of):
+    (task,) = plan_of(
+        {"one_11_90_quorum.py": f"import helper\n{WORK}", "one_11_91_helper (1)-1.py": ""}
+    ).tasks
+    assert sorted(task.files) == ["helper.py", "quorum.py"]
+
+
+def test_two_versions_of_an_imported_module_get_no_grade(plan_of):
+    files = {"quorum.py": f"import helper\n{WORK}", "helper.py": "x = 1", "helper (1).py": "x = 2"}
+    (task,) = plan_of({ONE + name: text for name, text in files.items()}).tasks
+    assert task.needs_review
+
+
+def test_an_oversized_solution_is_not_unpacked(plan_of, monkeypatch, tmp_path):
+    monkeypatch.setattr(archive, "MAX_SOLUTION_MIB", 0)
+    (task,) = plan_of({ONE + "quorum.py": WORK}).tasks
+    assert task.needs_review
+    assert [file.name for file in tmp_path.iterdir()] == ["class.zip"]
 
 
 def test_a_link_to_another_students_solution_is_not_followed(tmp_path):
     for student in "ab":
         (tmp_path / student).mkdir()
-    (tmp_path / "a" / "quorum.py").write_text("a")
+    (tmp_path / "a" / "quorum.py").write_text(solution("a"))
     (tmp_path / "b" / "quorum.py").symlink_to(tmp_path / "a" / "quorum.py")
     assert solutions(make_plan(tmp_path, "quorum", None, Choices(), tmp_path)) == {"a": "a", "b": None}
 

@@ -92,10 +92,13 @@ def test_a_solution_in_another_format_gets_no_grade(plan_of, starter, name, cont
     assert task.needs_review
 
 
-@pytest.mark.parametrize("files", [STARTERS, {"essay.pdf": ""}, {"quorum.py": "print('later')"}])
-def test_a_submission_without_work_keeps_its_zero(plan_of, files):
+@pytest.mark.parametrize(
+    ("files", "is_zero"),
+    [(STARTERS, True), ({"essay.pdf": ""}, False), ({"quorum.py": "print('later')"}, False)],
+)
+def test_only_starter_files_get_zero_without_work(plan_of, files, is_zero):
     (task,) = plan_of({ONE + name: text for name, text in files.items()}, "quorum").tasks
-    assert not task.needs_review
+    assert task.needs_review != is_zero
 
 
 @pytest.mark.parametrize(
@@ -164,4 +167,4 @@ def test_the_plan_announces_only_the_replacements_that_happen(plan_of, tmp_path)
     (tmp_path / "sheet.csv").write_text(MOODLE.replace(",,20", ",3,20"), encoding="utf-8", newline="")
     plan = plan_of({ONE + "quorum.ipynb": "", TWO + "quorum.py": QUORUM}, "quorum", tmp_path / "sheet.csv")
     replaced = [line.rpartition(": ")[2] for line in describe(plan) if "replaced" in line]
-    assert replaced == ["Student Two 12"]
+    assert replaced == ["Participant 12 Student Two"]
