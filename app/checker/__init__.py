@@ -12,6 +12,7 @@ Checks:
     demo_checks                  the checks that each demo applies to its run
     linearizability              linearizability of registers
     linearizability_search       the search for a linearization if values repeat or are compared
+    recorded_order               whether a linearization agrees with the recorded order of writes
     stale_reads                  indexes one key's operations, and finds its stale and impossible reads
     check_all_models             checks a history against every consistency model
     consistency_models           decides each model, and finds a minimal witness

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from app.checker.check_all_models import Finding
 from app.checker.history import History
 from app.checker.textbook_notation import notation_of
+from app.checker.verdict import Verdict
 
 _SESSION_GUARANTEES = ("monotonic reads", "monotonic writes", "read your writes", "writes follow reads")
 # The models that each model directly implies. See app.checker.consistency_models.
@@ -19,6 +20,24 @@ _IMPLIES = {
     "causal": _SESSION_GUARANTEES,
     "causal convergence": _SESSION_GUARANTEES,
 }
+
+
+def reconciled(findings: Mapping[str, Finding], verdict: Verdict) -> dict[str, Finding]:
+    """Return the findings, completed so that they agree with each other and with the file's verdict.
+
+    Args:
+        findings: The findings on one history, by model. A limit may have left some of them undecided.
+        verdict: Whether that history is linearizable.
+    """
+    result, own = dict(findings), findings["linearizable"]
+    outcome = "undecided" if verdict.outcome == "in doubt" else verdict.outcome
+    if own.verdict != outcome and "undecided" in (own.verdict, outcome) and own.verdict != "violated":
+        result["linearizable"] = Finding(outcome, own.operations, verdict.sentence)
+    for model, finding in result.items():
+        broken = (result[weaker] for weaker in _weaker_models(model) if result[weaker].verdict == "violated")
+        if finding.verdict == "undecided":
+            result[model] = next(broken, finding)
+    return result
 
 
 def weaker_violated_models(model: str, findings: Mapping[str, Finding]) -> list[str]:

@@ -1,7 +1,7 @@
 """This module checks a history in the textbook's notation against the textbook's consistency models.
 
-Such a history differs from a recorded one in four ways. Its variables are checked together, because the
-textbook's examples relate several variables. It has no clock, so it can refute eventual consistency only if
+Such a history differs from a recorded one in four ways. Its tabs may give it several readings, and a
+model is decided only if they agree. It has no clock, so it can refute eventual consistency only if
 it states that the system has come to rest. It is also checked for strict consistency. And it is small, so a
 value may be written twice: every choice of the write that each read saw is then tried.
 """
@@ -11,10 +11,12 @@ from dataclasses import replace
 from itertools import islice, product
 from typing import Literal, TypeAlias
 
+from app.checker._textbook.screens import TAB_DOUBT
 from app.checker._textbook.spellings import ASKED
 from app.checker.check_all_models import GUARANTEES, Finding, Guarantee, _Checks
 from app.checker.consistency_models import MODELS, STEP_BUDGET, recorded_versions
 from app.checker.history import INITIAL_WRITER, History, Operation, Value, writes
+from app.checker.imported_history import Times
 from app.checker.operation_descriptions import UntimedFormatter, pluralize
 from app.checker.order_search import NumberedEvents
 
@@ -35,7 +37,11 @@ _NEEDS_TIME = Finding(
 
 
 def iter_textbook_findings(
-    history: History, *, has_real_time: bool = True, is_at_rest: bool = False
+    history: History,
+    *,
+    has_real_time: bool = True,
+    is_at_rest: bool = False,
+    other_times: Sequence[Times] = (),
 ) -> Iterator[tuple[TextbookModel, Finding]]:
     """Return an iterator over the finding for each of ``TEXTBOOK_MODELS``, fastest first.
 
@@ -45,7 +51,33 @@ def iter_textbook_findings(
             model that depends on real time is undecided, unless a weaker model is violated.
         is_at_rest: Whether the history states that its last reads are final. A recorded order of writes
             states that for its variable.
+        other_times: The times in the other readings of the text.
     """
+    readings = (history, *(_with_times(history, times) for times in other_times))
+    findings = (_with_each_answer(reading, has_real_time, is_at_rest) for reading in readings)
+    is_open = any(operation.value == ASKED for operation in history.operations)
+    for (model, finding), *others in zip(*findings, strict=True):
+        # The first sentence of an open read's finding lists the values that the read may return.
+        results = {
+            (one.verdict, is_open and frozenset(one.sentence.partition(". ")[0].split()))
+            for one in (finding, *(other for _, other in others))
+        }
+        doubt = Finding("undecided", finding.operations, f"{TAB_DOUBT}: use spaces instead")
+        yield model, finding if len(results) == 1 else doubt
+
+
+def _with_times(history: History, times: Times) -> History:
+    """Return the history in another reading. The initial values stay before the first column."""
+    spans = (times.get((one.process, one.invoked_ns), (0, 0)) for one in history.operations)
+    return History.of(
+        replace(one, invoked_ns=start, returned_ns=end)
+        for one, (start, end) in zip(history.operations, spans, strict=True)
+    )
+
+
+def _with_each_answer(
+    history: History, has_real_time: bool, is_at_rest: bool
+) -> Iterator[tuple[TextbookModel, Finding]]:
     asked = next((read for read in history.operations if read.value == ASKED), None)
     if asked is None:
         yield from _with_known_time(history, has_real_time, is_at_rest)

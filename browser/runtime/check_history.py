@@ -60,7 +60,10 @@ def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
     status, assessment = checker.check_file([history, *options])
     if assessment is not None:
         report = textbook_report(
-            assessment.history, has_real_time=assessment.has_real_time, is_at_rest=assessment.is_at_rest
+            assessment.history,
+            has_real_time=assessment.has_real_time,
+            is_at_rest=assessment.is_at_rest,
+            other_times=assessment.other_times,
         )
         js.outside.post({"report": json.dumps(report)})
     return status

@@ -5,10 +5,12 @@ browser/static/history_diagram.js and model_results.js describe the fields.
 """
 
 import math
+from collections.abc import Sequence
 from typing import Any
 
 from app.checker.check_all_models import Finding
 from app.checker.history import INITIAL_WRITER, History, Operation, writes
+from app.checker.imported_history import Times
 from app.checker.operation_descriptions import natural_sort_key
 from app.checker.report import order_lines, weaker_violated_models
 from app.checker.textbook_models import iter_textbook_findings
@@ -16,7 +18,11 @@ from app.checker.textbook_notation import columns_of, notation_of
 
 
 def textbook_report(
-    history: History, *, has_real_time: bool = True, is_at_rest: bool = False
+    history: History,
+    *,
+    has_real_time: bool = True,
+    is_at_rest: bool = False,
+    other_times: Sequence[Times] = (),
 ) -> dict[str, Any]:
     """Check a history against all models.
 
@@ -24,13 +30,16 @@ def textbook_report(
         history: A history from app.checker.textbook_notation.
         has_real_time: Whether the columns say which operations of different processes came first.
         is_at_rest: Whether the history states that its last reads are final.
+        other_times: The times in the other readings of the text.
 
     Returns:
         JSON data with the processes and their operations, the initial values, the stated orders of writes,
             and the findings.
     """
     found: dict[str, Finding] = dict(
-        iter_textbook_findings(history, has_real_time=has_real_time, is_at_rest=is_at_rest)
+        iter_textbook_findings(
+            history, has_real_time=has_real_time, is_at_rest=is_at_rest, other_times=other_times
+        )
     )
     findings = {
         model: {

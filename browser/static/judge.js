@@ -93,6 +93,11 @@ history.onkeydown = (event) => {
 file.onchange = async () => {
   const [chosen] = file.files;
   if (!chosen) return;
+  if (chosen.size > 512 * 2 ** 20) {
+    file.value = "";
+    showNotice("file", `${chosen.name} is larger than the limit of 512 MiB. Record a shorter run.`);
+    return;
+  }
   try {
     history.value = decode(new Uint8Array(await chosen.arrayBuffer()));
     showNotice("file", "");

@@ -9,7 +9,7 @@ import textwrap
 from app.checker.check_all_models import Finding
 from app.checker.file_verdict import assess
 from app.checker.formats import read_recording
-from app.checker.textbook_models import TEXTBOOK_MODELS, TextbookModel, iter_textbook_findings
+from app.checker.textbook_models import TEXTBOOK_MODELS, TextbookModel
 
 HISTORY = re.compile(r"^(?P<block>```history\n(?P<text>.*?)^```\n)(?:Checker: .*?\n(?=\n|\Z))?", re.S | re.M)
 _LINE_WIDTH = 120
@@ -17,10 +17,7 @@ _LINE_WIDTH = 120
 
 def findings_of(text: str) -> dict[TextbookModel, Finding]:
     """Return the finding for each model on a history in the textbook's notation, strongest model first."""
-    read = assess(read_recording(text))
-    found = dict(
-        iter_textbook_findings(read.history, has_real_time=read.has_real_time, is_at_rest=read.is_at_rest)
-    )
+    found = dict(assess(read_recording(text)).findings())
     return {model: found[model] for model in TEXTBOOK_MODELS}
 
 

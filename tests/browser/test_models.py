@@ -228,12 +228,14 @@ def test_a_student_edits_an_example_and_corrects_a_mistake(page, site, axe):
 
 
 @pytest.mark.slow
-def test_the_page_shows_the_note_on_wide_characters(page, site):
+def test_the_page_decides_only_the_models_on_which_all_widths_of_a_tab_agree(page, site):
     page.goto(f"{site}/judge.html")
-    page.fill("textarea", "P1：W（x）1 W（x）2\nP2：             R（x）1")
+    page.fill("textarea", "P1:\tW(x)1\nP2:       R(x)1")
     submit(page)
     page.locator(".lane").first.wait_for()
-    assert "wide characters" in page.locator("#results").inner_text()
+    assert "width of a tab" in page.locator("#results .callout").inner_text()
+    assert page.locator("[data-model=strict]").get_attribute("data-verdict") == "undecided"
+    assert page.locator("[data-model=linearizable]").get_attribute("data-verdict") == "held"
 
 
 def test_the_report_says_if_a_history_shows_no_real_time():

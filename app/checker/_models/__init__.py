@@ -2,5 +2,6 @@
 
 write_orders          the demands of a model on the order of writes, and their conflicts
 explaining_orders     the orders that show why a model holds
+long_histories        proofs of the models that need only linear memory
 eventual_consistency  agreement of the last reads
 """

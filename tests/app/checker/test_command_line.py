@@ -13,6 +13,7 @@ import pytest
 
 from app.checker import __main__
 from app.checker.check_all_models import GUARANTEES
+from app.checker.file_verdict import Assessment
 from app.checker.history import History
 from tests.app.checker.making import read, write
 from tests.conftest import ROOT
@@ -71,11 +72,11 @@ def test_only_the_easy_demo_of_release_10_1_may_read_an_unwritten_value(change, 
 def test_verdict_is_printed_before_the_models_which_have_a_time_limit(on_a_terminal, tmp_path, monkeypatch):
     screen, seen = io.BytesIO(), list[bytes]()
 
-    def never(_, say):
+    def never(_):
         seen.append(screen.getvalue())
         return iter(Event().wait, None)
 
-    monkeypatch.setattr(__main__, "iter_findings", never)
+    monkeypatch.setattr(Assessment, "findings", never)
     monkeypatch.setattr(sys, "stdout", io.TextIOWrapper(screen, "utf-8"))
     monkeypatch.setattr(sys.stdout, "isatty", lambda: on_a_terminal)
     assert judged("\n".join(STALE.lines()), tmp_path, "--limit-s=0") == 1
@@ -85,11 +86,12 @@ def test_verdict_is_printed_before_the_models_which_have_a_time_limit(on_a_termi
     undecided = [
         f"{name} undecided: no result within 0 s (raise --limit-s to wait longer)" for name in GUARANTEES
     ]
+    undecided[0] = first.replace("VERDICT violated: not linearizable", "linearizable violated")
     assert models == undecided + [first] * (not on_a_terminal)
 
 
 def test_keyboard_interrupt_exits_with_status_130(tmp_path, monkeypatch):
-    monkeypatch.setattr(__main__, "iter_findings", MagicMock(side_effect=KeyboardInterrupt))
+    monkeypatch.setattr(Assessment, "findings", MagicMock(side_effect=KeyboardInterrupt))
     assert judged("\n".join(HELD.lines()), tmp_path) == 130
 
 

@@ -6,8 +6,10 @@ import time
 import pytest
 
 from app.checker import __main__
-from app.checker.formats import read_any
+from app.checker.file_verdict import assess
+from app.checker.formats import read_recording
 from app.checker.history import History, HistoryError
+from app.checker.imported_history import Recording
 from app.checker.linearizability import check_registers
 from tests.app.checker.making import read, write
 
@@ -46,7 +48,8 @@ FILES["a field a line"] = FILES["in one array"][0].replace(', "', ',|"').split("
 
 @pytest.mark.parametrize("lines", FILES.values(), ids=FILES)
 def test_every_format_of_a_run_gives_the_same_history(lines):
-    format_name, history = read_any("\n".join(lines))
+    recording = read_recording("\n".join(lines))
+    format_name, history = recording.format, recording.history
     assert "Jepsen" in format_name
     assert [fault.op for fault in history.faults] == ["start-partition"]
     operations = [
@@ -75,8 +78,8 @@ def test_every_format_of_a_run_gives_the_same_history(lines):
 def test_nil_read_and_failed_cas_count_for_porcupine_but_not_knossos(prefix, outcome, second):
     ends = ":fail" if "cas" in second else ":ok"
     lines = ["0 :invoke :write 1", "0 :ok :write 1", f"0 :invoke {second}", f"0 {ends} {second}"]
-    _, history = read_any("\n".join(prefix + line for line in lines))
-    assert check_registers(history).outcome == outcome
+    recording = read_recording("\n".join(prefix + line for line in lines))
+    assert (assess(recording).verdict.outcome == "violated") == (outcome == "violated")
 
 
 def test_command_names_the_format_and_says_why_models_are_skipped(tmp_path, capsys):
@@ -133,7 +136,7 @@ REFUSED = {
 @pytest.mark.parametrize(("text", "line"), REFUSED.values(), ids=REFUSED)
 def test_input_that_is_not_understood_is_refused_with_its_line(text, line):
     with pytest.raises(HistoryError, match=f"^line {line}: ") as caught:
-        read_any(text)
+        read_recording(text)
     assert "\n" not in str(caught.value)
 
 
@@ -141,14 +144,14 @@ def test_input_that_is_not_understood_is_refused_with_its_line(text, line):
 @pytest.mark.parametrize("function", ["append", "txn", "acquire", "add", "enqueue"])
 def test_other_data_types_are_refused_by_name(process, function):
     with pytest.raises(HistoryError, match=f'"{function}".*only registers'):
-        read_any(f"{process} :invoke :{function} 1")
+        read_recording(f"{process} :invoke :{function} 1")
 
 
 @pytest.mark.parametrize("value", ["x 3 :invoke :write 8", "two\u2028lines", '{"f": 1}'])
 def test_no_value_changes_how_the_projects_format_is_read(value):
     history = History.of([write("client-1", value, 0, 1), read("client-2", value, 2, 3)])
     text = "\n".join(json.dumps(json.loads(line), ensure_ascii=False) for line in history.lines())
-    assert read_any(text) == ("", history)
+    assert read_recording(text) == Recording(history)
 
 
 MALFORMED = {
@@ -169,7 +172,7 @@ def test_refusing_a_malformed_file_takes_linear_time(make):
         text, start = make(size), time.process_time()
         for _ in range(repeats):
             with pytest.raises(HistoryError):
-                read_any(text)
+                read_recording(text)
         return time.process_time() - start
 
     # The same number of characters in all. Quadratic time would make the large file 64 times as costly.

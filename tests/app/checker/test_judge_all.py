@@ -43,10 +43,16 @@ def test_a_guarantee_that_no_operation_tests_holds_without_evidence():
     }
 
 
-def test_a_result_says_if_each_key_was_checked_alone():
-    history = figure("P1: Wx(1)  Ry(-)\nP2: Wy(1)  Rx(-)")
-    assert "each key was checked alone" in judge_all(history)["sequential"].sentence
-    assert "alone" not in judge_all(history, together=True)["causal"].sentence
+def test_a_model_that_relates_keys_is_undecided_if_each_key_is_checked_alone():
+    found = judge_all(figure("P1: Wx(1)  Ry(-)\nP2: Wy(1)  Rx(-)"), together=False)
+    assert (found["sequential"].verdict, found["monotonic reads"].verdict) == ("undecided", "held")
+
+
+def test_overlapping_operations_on_two_keys_leave_the_models_across_keys_undecided():
+    stale = figure("P1: W(a)\nP2:       R(-)").operations
+    found = judge_all(History.of([*stale, replace(stale[0], key="other")]))["causal"]
+    assert found.verdict == "undecided"
+    assert "two overlapping operations" in found.sentence
 
 
 @pytest.mark.parametrize(("replica", "verdict"), [("1", "violated"), ("2", "held")])
@@ -111,7 +117,7 @@ def test_finding_names_the_key_with_the_shortest_witness():
         P1: Wx(a)  Wx(b)           Wy(c)
         P2:               Rx(b) Rx(a)    Ry(c) Ry(-)
     """)
-    found = judge_all(history)
+    found = judge_all(history, together=False)
     assert found["monotonic reads"].sentence.startswith('"y": P2 read "c" at')
     assert found["sequential"].sentence.startswith('"y": P2 read "c" at')
     assert found["causal"].sentence.startswith('"y": ')
@@ -140,8 +146,8 @@ def test_linearizable_keys_need_no_search_for_a_sequential_order(monkeypatch):
         assert (found["sequential"].verdict, found["sequential"].operations) == ("held", 6)
 
 
-def test_keys_are_judged_together_only_if_asked():
-    assert judge_all(figure(ONLY_A_SEARCH_REFUTES_IT))["sequential"].verdict == "held"
+def test_keys_are_judged_together_by_default():
+    assert judge_all(figure(ONLY_A_SEARCH_REFUTES_IT))["sequential"].verdict == "violated"
 
 
 def test_forced_order_shows_a_violation_without_a_search():

@@ -64,7 +64,7 @@ def test_a_declared_initial_value_behaves_like_nil(checked):
 def test_keys_that_are_checked_alone_get_the_worst_verdict_of_any_key():
     for history in histories(80, seed=2):
         apart = [oracle.verdicts(group, implications.QUIET_S) for group in history.by_key().values()]
-        for name, finding in judge_all(history, quiet_s=implications.QUIET_S).items():
+        for name, finding in judge_all(history, together=False, quiet_s=implications.QUIET_S).items():
             assert (finding.verdict == "violated") == any(key and key[name] == "violated" for key in apart)
 
 

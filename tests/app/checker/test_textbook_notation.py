@@ -39,7 +39,6 @@ def findings(text):
         "order of x: a\n" + STALE,
         "Bild 4   P1: W(x)a\n         P2:         R(x)NIL R(x)a",
         "MR: P1: W(x)a\n    P2:         R(x)NIL R(x)a  ← allowed",
-        "P1: W(x)a\nP2:       R(x)NIL R(x)a ← allowed\n" + " " * 26 + "(P2 is late to see W(x)a)",
         "|who|t=1|t=2|t=3|\n|--|--|--|--|\n|P1|W(x)a|-|-|\n|P2|-|R(x)NIL|R(x)a|",
     ],
 )
@@ -74,8 +73,7 @@ def drawn(text):
         "....W(x)1....R(x)1", 'W(x,"1") R(x,"1")', "W (x) 1   R (x) 1",
         "W(x,1) ---- ok  R(x) ---- 1", "st(x,1) ld(x) // 1", "W(x,1) 1 = R(x)", "W(x,1) R(x) -> x=1",
         'put("x", 1) get("x")      → 1', "W(x,1) → OK  R(x) → Returns 1", "W(x)1 R(x)1   not stale",
-        "W(x)1 R(x)1 (W(x)1을 읽음)", "W(x)1 R(x)1. Is this causal?",
-        "W(x)1 R(x)1  (reads fresh 1)", "W(x)1 R(x)1 [reads x=1]", "W(x)1 R(x)1 <- reads x=1",
+        "W(x)1 R(x)1. Is this causal?",
     ],
 )  # fmt: skip
 def test_spellings_of_an_operation(line):
@@ -117,8 +115,7 @@ def test_spellings_of_nil(word):
         "P1: x.write(a)\nP1: void\nP2: x.read()\nP2: a",
         "A title\n<P1 x.write(a)>\n<P1 x:ok>\n\n<P2 x.read()>\n<P2 x:a>",
         "P1: W(x)a ✓\nP2:       R(x)a ✗ not allowed",
-        "P1: W(x)a  // the only write\nP2:       R(x)a  <-- sees W(x)a",
-        "P1: W(x)a  [writes x=a, and stops]\n       \\\nP2:       R(x)a  (a fresh value)\n          ↑ here",
+        "P1: W(x)a\n       \\\nP2:       R(x)a  (a fresh value)\n          ↑ here",
     ],
 )
 def test_layouts_of_a_history(text):
@@ -161,9 +158,7 @@ def test_a_long_operation_lasts_from_bracket_to_bracket(text):
         ("(X and Y are both initially 5)", {"x": 5, "y": 5}),
         ("Exercise 2. Assume that all variables are initialized to zero. Is this causal?", {"x": 0, "y": 0}),
         ("Anfangs: x=5, y=6", {"x": 5, "y": 6}),
-        ("Na začátku x = y = 5", {"x": 5, "y": 5}),
         ("初始值x=9", {"x": 9}),
-        ("Todas as variáveis valem 0 inicialmente", {"x": 0, "y": 0}),
         ("Can P1 read x = 5?", {}),
         ("A store with N = 3", {}),
         ("Initial value: -1", {"x": -1, "y": -1}),
@@ -199,8 +194,8 @@ def test_an_ideographic_space_aligns_operations_as_two_spaces_do(spelling):
         assert drawn(text) == drawn(text.translate(as_wide)), text
 
 
-def test_an_ideographic_space_may_separate_the_words_of_a_name_or_an_operation():
-    assert drawn("Process\u30001: W(x,\u30001) 1 =\u3000R(x)") == drawn("Process 1: W(x, 1) 1 = R(x)")
+def test_an_ideographic_space_may_separate_the_words_of_a_name():
+    assert drawn("Process\u30001: W(x,1) R(x)1") == drawn("Process 1: W(x,1) R(x)1")
 
 
 @pytest.mark.parametrize("end", ["\u3000", " # 例\u30001"])
@@ -210,14 +205,14 @@ def test_an_ideographic_space_that_aligns_nothing_changes_nothing(end):
 
 
 def test_an_ignored_remark_is_quoted_whole_after_ideographic_spaces(tmp_path, capsys):
-    (file := tmp_path / "history.txt").write_text("P1:\u3000\u3000W(x)a  (a fresh value)", encoding="utf-8")
+    (file := tmp_path / "history.txt").write_text("P1:\u3000\u3000R(x)a  (a fresh value)", encoding="utf-8")
     main([str(file)])
     assert '"(a fresh value)"' in capsys.readouterr().out
 
 
 def test_the_work_grows_in_proportion_to_the_number_of_remarks():
     def calls(remarks):
-        text = "\n".join(f"P{number}:\u3000W(x){number}  (a fresh value)" for number in range(remarks))
+        text = "\n".join(f"P{number}:\u3000R(x){number}  (a fresh value)" for number in range(remarks))
         with cProfile.Profile() as profile:
             assert len(read_recording(text).notes) == remarks
         return pstats.Stats(profile).total_calls
@@ -244,7 +239,7 @@ def test_the_work_grows_in_proportion_to_the_number_of_remarks():
         ("P1: W(x)a\nThen P2 does R(x)a", "line 2: .* a process and a colon"),
         ("P1: W(x)a\nP2 reads nothing", "line 2: .* is not an operation"),
         ("P1: W(x)a\nBob: sees a", "line 2: .* is not an operation"),
-        ("P1: W(x)a\nthe network heals\nP2: R(x)a", "line 2: between the processes"),
+        ("P1: W(x)a\nthe network heals\nP2: R(x)a", "line 2: the remark"),
         ("P1: W(x)a P1: W(x)b P2: R(x)a P2: R(x)b", "line 1: .* a line of its own"),
         ("P1: W(x)a   P1: W(x)b\nP2: R(x)a   P2: R(x)b", "line 1: .* a line of its own"),
         ("P1: W(k)a\nP2: R(K)a", "line 2: .* same variable"),
@@ -256,9 +251,19 @@ def test_the_work_grows_in_proportion_to_the_number_of_remarks():
         ("P1: R(x)5\nWhat if x is 5 or 6 at first?", "line 2: .* which initial values"),
         ("P1: W(x)a  (then R(x)b)", "line 1: the remark"),
         ("P1: W(x)a  ← this write fails", "line 1: the remark"),
-        ("P1: W(x)a ✓ R(x)", "line 1: .* is not an operation"),
-        ("P1: W(x)a ✓ R(x)a oops", "line 1: .* is not an operation"),
-        ("P1: W(x)a (slow) W(x)a (fast) W(x)a", "line 1: .* is not an operation"),
+        ("P1: W(x)a ✓ R(x)", "line 1: the remark"),
+        ("P1: W(x)a (slow) W(x)a (fast) W(x)a", "line 1: the remark"),
+        ("P1: W(x)1 (rejected)\nP2:        R(x)0", "line 1: the remark"),
+        ("P1: W(x)1 ✗\nP2:        R(x)0", "line 1: the remark"),
+        ("P1: W(x)1 R(x)1  (reads fresh 1)", "line 1: the remark"),
+        ("P1: W(x)1 R(x)1 [reads x=1]", "line 1: the remark"),
+        ("P1: W(x)1\nP2:       R(x)1 (W(x)1)", "line 2: the remark"),
+        ("P1: W(x)1\nP2:       R(x)0  (concurrent with the write)", "line 2: the remark"),
+        ("P1: W(x)1  (ends at 12)\nP2:       R(x)0", "line 1: the remark"),
+        ("Alice: W(x)1\nBob:          R(x)1\nThen Carol reads 0.", "line 3: the remark"),
+        ("Time runs from right to left\nP1: W(x)1\nP2:       R(x)0", "line 1: the remark"),
+        ("P1: W(x)1\nP2: R(x)0\nP1: W(x)1 ok", "line 3: .* a second write or the end of the first"),
+        ("Na začátku x = y = 5\nP1: W(x)9 W(y)9", "line 1: .* which initial values"),
         ("P1: W(x)a [3,9] R(x)a", "line 1: the time of .* is unclear"),
         ("P1: W(x)a [9,3]", "line 1: the time of .* is unclear"),
         ("P1: W(x)a [3,9]\nP2: R(x)a [9,12]", "line 2: it is unclear whether"),
@@ -289,7 +294,7 @@ def test_the_work_grows_in_proportion_to_the_number_of_remarks():
         ("P1: |--W(x)a--|  R(x)a--|", "line 1: .* belongs to no operation"),
         ("P1: W(x)a\n    |-------|\nP2: R(x)a", "line 2: .* inside its bar"),
         ("| P1 | W(x)a R(x)a | |\n| P2 | | R(x)a |", "line 1: a cell has several"),
-        ("P1          P2\n     W(x)a", "line 2: .* whose operation"),
+        ("P1          P2\nW(x)b\n     W(x)a", "line 3: .* whose operation"),
         ("P1: W(a)1 W(b)2\nP2: R(b)2 R(a)1", "line 1: .* two ways"),
         ("Initially x is not 0\nP1: R(x)0", "line 1: .* which initial values"),
         ("Not all variables start at 0\nP1: R(x)0", "line 1: .* which initial values"),
@@ -453,7 +458,7 @@ def test_an_order_that_contradicts_the_writes_is_not_blamed_on_reads():
 
 
 def test_remarks_are_counted():
-    assert read_recording("P1: W(x)a  ← first\n      \\\nP2:     R(x)a").left_out == {"remark": 2}
+    assert read_recording("P1: W(x)a\n      \\\nP2:     R(x)a  ← fresh").left_out == {"remark": 2}
 
 
 def results(output):
@@ -494,10 +499,7 @@ def test_processes_on_one_line_get_no_verdict_from_invented_times(lines, status,
         "P1     P2\nW(x)1  R(x)0",
         "| Process | First | Second |\n|---|---|---|\n| P1 | W(x)1 | |\n| P2 | R(x)0 | R(x)1 |",
         "Is this atomic? P1: W(x)1 P2: R(x)0",
-        "P1: W(x)1\nP2:   R(x)0  ← after the write",
-        "P1: W(x)1\nP2:       R(x)0  (concurrent with the write)",
-        "P1: W(x)1  (ends at 12)\nP2:       R(x)0",
-        "P1:\tW(x)1\nP2:       R(x)0",
+        "P1:\tW(x)1\nP2: R(x)0",
     ],
 )
 def test_a_text_that_shows_no_clear_time_gets_no_verdict_that_needs_one(text, tmp_path, capsys):
@@ -513,14 +515,13 @@ def test_a_heading_with_times_gives_real_time_to_a_table_without_gaps():
 
 
 def test_the_report_shows_the_history_as_it_was_read_and_what_was_ignored(tmp_path, capsys):
-    output = judged("Blatt 3\nZuerst x=7\nA: put(x,1)\nB:           get(x)->7  ← alt", tmp_path, capsys)[1]
+    output = judged("Blatt 3\nAnfangs x=7\nA: put(x,1)\nB:           get(x)->7  ← stale", tmp_path, capsys)[1]
     assert [line for line in output.splitlines() if line.startswith(("HISTORY", "NOTE"))] == [
         "HISTORY Initially x = 7",
         "HISTORY A: W(x)1",
         "HISTORY B:       R(x)7",
         'NOTE ignored on line 1: "Blatt 3"',
-        'NOTE ignored on line 4: "← alt"',
-        "NOTE line 2 is taken to give the initial value of x",
+        'NOTE ignored on line 4: "← stale"',
     ]
 
 
@@ -555,7 +556,7 @@ def test_a_value_that_was_written_to_another_variable_is_not_called_unwritten(tm
     assert not re.search(r"no process wrote( 5)?[.\n]", output)
 
 
-@pytest.mark.parametrize("text", ["P1: W(x)a; P2: R(x)a", "P1: W(x)a R(x)?"])
+@pytest.mark.parametrize("text", ["P1: W(x)a; P2: R(x)a", "P1: W(x)a R(x)?", "P1:\tW(x)a\nP2:       R(x)a"])
 def test_a_timeline_invents_no_time_and_no_value(text, tmp_path):
     file = tmp_path / "history.txt"
     file.write_text(text, encoding="utf-8")

@@ -53,13 +53,12 @@ def test_a_write_without_a_response_begins_at_its_bar():
         "P1      P2\nW(x)1\n  |\n  |     R(x)0",
         "P1      P2\nW(x)1 ...\n        R(x)0",
         "1. P1: W(x)1 …\n2. P2: R(x)0",
-        "P1: W(x)1\nP2:       R(x)0 (the write is still in progress)",
     ],
 )
 def test_a_drawing_with_several_meanings_has_no_real_time_and_says_so(text):
     recording = read_recording(text)
     assert not recording.has_real_time
-    assert recording.notes[-1].endswith("so no real time is assumed")
+    assert "may or may not show how long" in assess(recording).verdict.sentence
 
 
 @pytest.mark.parametrize(
@@ -71,9 +70,8 @@ def test_a_drawing_with_several_meanings_has_no_real_time_and_says_so(text):
         "P1: W(x)1\n    ----------------\nP2:       R(x)0",
     ],
 )
-def test_time_lines_keep_the_real_time_and_are_reported(text):
+def test_time_lines_keep_the_real_time(text):
     assert outcome(text) == "violated"
-    assert "time line" in read_recording(text).notes[-1]
 
 
 def test_strokes_that_cannot_change_the_order_keep_the_real_time():
@@ -92,7 +90,7 @@ def test_a_bar_after_an_operation_gives_its_time(bar):
 
 
 @pytest.mark.slow
-def test_operations_whose_strokes_share_a_column_are_never_ordered_without_a_note():
+def test_operations_whose_strokes_share_a_column_are_ordered_only_on_time_lines():
     chance = random.Random(1)
 
     def drawn(operation):
@@ -112,5 +110,5 @@ def test_operations_whose_strokes_share_a_column_are_never_ordered_without_a_not
         if set(first) & set(second):
             overlaps += 1
             if recording.has_real_time and one.precedes(other):
-                assert any("time line" in note for note in recording.notes), text
+                assert read.startswith(("-", " -")), text
     assert overlaps > 30

@@ -9,7 +9,7 @@ import pytest
 from app.checker.file_verdict import assess
 from app.checker.formats import read_recording
 from app.checker.history import HistoryError
-from app.checker.textbook_models import iter_textbook_findings
+from app.checker.textbook_notation import notation_of
 
 
 def generated(seed, reads=3):
@@ -27,8 +27,7 @@ def generated(seed, reads=3):
 
 
 def findings(text):
-    assessment = assess(read_recording(text))
-    return dict(iter_textbook_findings(assessment.history, has_real_time=assessment.has_real_time))
+    return dict(assess(read_recording(text)).findings())
 
 
 def is_linearizable(operations):
@@ -104,7 +103,7 @@ def test_a_write_is_called_lost_only_if_it_followed_every_write_of_the_final_val
 
 
 @pytest.mark.slow
-def test_the_hint_on_the_initial_value_appears_exactly_if_following_it_changes_a_result():
+def test_the_initial_value_is_asked_for_if_it_changes_a_result():
     hinted = 0
     for seed in range(12):
         zero = "false" if seed % 2 else "0"
@@ -112,12 +111,17 @@ def test_the_hint_on_the_initial_value_appears_exactly_if_following_it_changes_a
         last = re.findall(r"W\(x\)(\d)", text)[-1]
         text = f"{text}\nP4: {' ' * 20 * (seed % 3)}R(x){last}".replace(f"(x){last}", f"(x){zero}")
         line = f"Initially x = {zero}"
-        before, after = ([one.verdict for one in findings(t).values()] for t in (text, f"{line}\n{text}"))
-        assessment = assess(read_recording(text))
-        advice = " ".join([assessment.verdict.sentence, *assessment.hints])
-        assert line in advice if before != after else not assessment.hints, text
-        hinted += before != after
-    assert 2 < hinted < 12
+        nil, start = (
+            [one.verdict for one in findings(f"{first}\n{text}").values()]
+            for first in ("Initially x = NIL", line)
+        )
+        if nil == start or notation_of(read_recording(text).history.operations[0]) == f"W(x){zero}":
+            assert [one.verdict for one in findings(text).values()] == nil, text
+        else:
+            with pytest.raises(HistoryError, match=line):
+                findings(text)
+            hinted += 1
+    assert 0 < hinted < 12
 
 
 def test_a_recorded_history_gets_the_hint_although_0_is_written():
@@ -146,7 +150,6 @@ def test_an_unwritten_value_violates_eventual_consistency_without_real_time():
     [
         ("|who|t=1|t=2|\n|--|--|--|\n|P1|W(x)a||\n|P2||R(x)a|", "|who|t=1|t=2|"),
         ("Blatt 3 — “Replikation”...\nP1: W(x)a", "Blatt 3 — “Replikation”..."),
-        ("P1:\tW(x)a\t（P₁ is first）", "（P₁ is first）"),
     ],
 )
 def test_a_note_quotes_the_text_as_it_was_typed(text, quote):

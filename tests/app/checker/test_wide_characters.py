@@ -1,16 +1,12 @@
 """These tests check histories that were typed with a Chinese, Japanese or Korean input method."""
 
 import random
-from unicodedata import east_asian_width
 
 import pytest
 
 from app.checker.formats import read_recording
-from app.checker.history import HistoryError
-from app.checker.textbook_notation import FORMAT
+from tests.app.checker.generated_tables import width
 from tests.app.checker.test_textbook_notation import drawn
-
-BRACKETS_ABOVE_A_READ = "P1：W（x）1 W（y）1 R（y）1 W（x）2\nP2：" + " " * 24 + "R（x）1"
 
 
 @pytest.mark.parametrize("digits", ["12", "１２"])
@@ -34,49 +30,14 @@ def test_a_wide_equals_sign_counts_in_the_outcome_of_a_litmus_test():
     assert drawn(text) == drawn(text.replace("＝", "="))
 
 
-@pytest.mark.parametrize("text", ["P1: W(x)ａ\nP2: R(x)a", "P1: W(ｘ)1\nP2: R(x)1", "P1: W(x)1\nＰ1: R(x)1"])
-def test_a_name_or_value_in_both_widths_is_refused(text):
-    with pytest.raises(HistoryError, match="spell them alike"):
-        read_recording(text)
+@pytest.mark.parametrize("text", ["P1: W(x)ａ\nP2: R(x)a", "P1: W(ｘ)a\nP2: R(x)a", "Ｐ1: W(x)a\nP2: R(x)a"])
+def test_a_wide_letter_is_the_plain_letter(text):
+    assert sorted(drawn(text)[0]) == [("1", "W(x)a"), ("2", "R(x)a")]
 
 
-def warns(text):
-    return any("wide characters" in note for note in read_recording(text).notes)
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        BRACKETS_ABOVE_A_READ,
-        "P1：W(x)1\nP2:     R(x)0",
-        "P1：\t\t\tW（x）1\nP2：\t\t\t     R（x）0",
-        "P1: W(x)a ✅ W(x)b ✅ W(x)c\nP2:                     R(x)b",
-    ],
-)
-def test_a_note_says_that_wide_characters_may_have_shifted_the_columns(text):
-    assert warns(text)
-
-
-@pytest.mark.parametrize(
-    "text",
-    [
-        "进程1：W(x)1\n进程2：      R(x)0",
-        "P1:\u3000W(x)1\nP2:\u3000\u3000\u3000\u3000R(x)0",
-        "P1: |--W(x)a---> # 未返回\nP2:                    R(x)a",
-        "P1：W（x）1 [1,2]\nP2：R（x）0 [3,4]",
-    ],
-)
-def test_wide_characters_that_cannot_change_the_order_get_no_note(text):
-    assert not warns(text)
-
-
-def columns_on_screen(text, tab_width):
-    """Return the column after a text, in a font that gives each wide character two columns."""
-    column = 0
-    for character in text:
-        width = 2 if east_asian_width(character) in ("W", "F") else 1
-        column += tab_width - column % tab_width if character == "\t" else width
-    return column
+@pytest.mark.parametrize(("spaces", "order"), [(5, set()), (6, {(0, 1)})])
+def test_a_wide_colon_fills_two_columns(spaces, order):
+    assert drawn(f"P1：W(x)1\nP2:{' ' * spaces}R(x)0")[1] == order
 
 
 def generated_history(chance):
@@ -87,7 +48,7 @@ def generated_history(chance):
 
     labels = some("P{}:", "P{}：", "进程{}：")
     spellings = some("W(x){}", "W（x）{}", "W（x，{}）", "W(变量){}", "|--W(x){}--|")
-    gaps = some(" ", "\u3000", "\t")
+    gaps = some(" ", "\u3000")
     lines, places = [], {}
     for process in (1, 2):
         line = chance.choice(labels).format(process)
@@ -99,24 +60,20 @@ def generated_history(chance):
     return "\n".join(lines), places
 
 
-def test_the_order_is_the_one_on_the_screen_unless_a_note_warns():
+def test_the_order_is_the_one_on_the_screen():
     chance, compared = random.Random(1), 0
     for _ in range(400):
         text, places = generated_history(chance)
         recording = read_recording(text)
-        if recording.format != FORMAT or warns(text):
+        if not recording.has_real_time:
             continue
         writes = recording.history.operations
         order = {(one.value, two.value) for one in writes for two in writes if one.precedes(two)}
-        on_screen = [
-            {
-                (one, two)
-                for one, (_, end) in places.items()
-                for two, (start, _) in places.items()
-                if columns_on_screen(end, tab_width) <= columns_on_screen(start, tab_width)
-            }
-            for tab_width in (4, 8)
-        ]
-        assert order in on_screen, text
+        assert order == {
+            (one, two)
+            for one, (_, end) in places.items()
+            for two, (start, _) in places.items()
+            if width(end) <= width(start)
+        }, text
         compared += not text.isascii()
     assert compared > 20
