@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from app._project.toml_files import TomlError
+from app.checker.file_verdict import assess
 from app.checker.formats import read_recording
 from browser.build import model_examples
 from browser.build.model_examples import examples
@@ -241,3 +242,9 @@ def test_the_page_decides_only_the_models_on_which_all_widths_of_a_tab_agree(pag
 def test_the_report_says_if_a_history_shows_no_real_time():
     recording = read_recording("P1: W(x)a; P2: R(x)a")
     assert textbook_report(recording.history, has_real_time=recording.has_real_time)["untimed"]
+
+
+def test_an_ignored_read_of_nil_is_not_drawn():
+    history = assess(read_recording("P1: W(x)a\nP2:       R(x)NIL R(x)a"), nil_reads="ignore").history
+    lanes = textbook_report(history)["processes"]
+    assert [operation["text"] for lane in lanes for operation in lane["operations"]] == ["W(x)a", "R(x)a"]

@@ -188,3 +188,7 @@ def test_a_page_does_not_replace_another_kind_of_file(tmp_path):
 def test_a_page_of_any_name_is_drawn_again(tmp_path):
     (history := tmp_path / "history.txt").write_text("P1: W(x)a", encoding="utf-8")
     assert [timeline.main([str(history), str(tmp_path / "page")]) for _ in range(2)] == [0, 0]
+
+
+def test_a_typed_history_whose_operations_are_all_ignored_is_refused(run):
+    assert run(checker, "P1: R(x)NIL", "--nil-reads=ignore")[0] == 2
