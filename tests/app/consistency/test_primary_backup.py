@@ -20,6 +20,7 @@ from app.errors import Aborted, Fenced, InDoubt, NoBackup, Refused
 from app.zookeeper import client as zk, paths
 from tests.app.consistency.pair_participants import (
     IMPATIENT_S,
+    PATIENT_S,
     BackgroundCall,
     before_sending,
     block_saves,
@@ -987,11 +988,24 @@ def test_only_old_settled_records_are_forgotten(participants, monkeypatch):
     assert len(participants.jobs()) == 4, "a deposed primary forgets nothing"
 
 
-def test_primary_forgets_old_records_periodically(participants, monkeypatch):
-    _, _, primary, _ = participants.pair()
+@pytest.mark.parametrize(("options", "kept"), [({}, 5), ({"expire_records": True}, 2)])
+def test_primary_forgets_old_records_only_if_asked_to(participants, monkeypatch, options, kept):
+    a, _, usual, _ = participants.pair()
+    primary = Primary(a.client, a.disk, usual.epoch, ack_timeout_s=PATIENT_S, **options)
     monkeypatch.setattr("app.consistency.engine.transactions.KEEP_LAST", 2)
     monkeypatch.setattr("app.consistency.engine.transactions.KEEP_S", 0.0)
     monkeypatch.setattr("app.consistency.engine.transactions.EXPIRE_EVERY", 5)
     for _ in range(5):
         primary.submit(new_id(), b"payload")
-    assert len(participants.jobs()) == 2
+    assert len(participants.jobs()) == kept
+
+
+def test_a_member_forgets_no_record_by_default(participants, monkeypatch):
+    monkeypatch.setattr("app.consistency.engine.transactions.KEEP_LAST", 0)
+    monkeypatch.setattr("app.consistency.engine.transactions.KEEP_S", 0.0)
+    monkeypatch.setattr("app.consistency.engine.transactions.EXPIRE_EVERY", 1)
+    member = participants.member("a").member
+    participants.member("b")
+    eventually(lambda: member.primary and member.primary.epoch.backup)
+    member.primary.submit(job_id := new_id(), b"payload")
+    assert member.primary.read(job_id) == b"payload"
