@@ -1,5 +1,7 @@
 """These tests check the download of a result: its file name, range requests and conditional requests."""
 
+import threading
+import zlib
 from urllib.parse import unquote
 
 import pytest
@@ -20,10 +22,17 @@ FILE = "6f6ff9a4-9fd0-4ff5-b9b1-0b5f6b2a4e11.1.2a.png"
 def get(tmp_path, monkeypatch):
     """Return a function that requests a result. Headers are keyword arguments, with "_" for "-"."""
     monkeypatch.setattr(downloads, "_BLOCK_BYTES", 100)
+    monkeypatch.setattr(downloads, "_BLOCKS_PER_TURN", 4)
     path = tmp_path / FILE
     path.write_bytes(DATA)
     result = Result(
-        state="done", job="equalize", name="Grüße.tif", extension=".png", file=FILE, size=len(DATA)
+        state="done",
+        job="equalize",
+        name="Grüße.tif",
+        extension=".png",
+        file=FILE,
+        size=len(DATA),
+        crc32=zlib.crc32(DATA),
     )
     application = Flask("downloads")
     application.add_url_rule("/", "download", lambda: download(result, path), methods=["GET"])
@@ -47,6 +56,27 @@ def test_a_full_download_has_the_uploads_name_a_length_and_an_etag(get):
         "inline; filename=\"Grue.png\"; filename*=UTF-8''Gr%C3%BC%C3%9Fe.png"
     )
     assert answer.headers["ETag"]
+
+
+@pytest.mark.parametrize("headers", [{}, {"Range": "bytes=5-9"}, {"method": "HEAD"}])
+@pytest.mark.parametrize(
+    "damaged", [b"x" + DATA[1:], DATA[:-1] + b"x", DATA[:-1]], ids=["first", "last", "short"]
+)
+def test_a_damaged_result_gets_410(get, tmp_path, damaged, headers):
+    (tmp_path / FILE).write_bytes(damaged)
+    assert get(**headers).status_code == 410
+
+
+def test_the_checksum_is_computed_in_blocks_and_outside_the_sessions_thread(get, monkeypatch):
+    calls = set()
+
+    def crc32(block, start):
+        calls.add((len(block), threading.current_thread() is threading.main_thread()))
+        return zlib.crc32(block, start)
+
+    monkeypatch.setattr(downloads._crc32, "crc32", crc32)
+    get()
+    assert calls == {(100, False), (60, False)}
 
 
 @pytest.mark.parametrize(
