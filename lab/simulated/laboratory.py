@@ -78,10 +78,14 @@ class Laboratory(SimulatedEnvironment):
     # -- called from outside the simulation --
 
     def is_whole(self) -> bool:
-        """Return whether every worker is ready and there is a master, with a backup if there can be one."""
+        """Return whether every worker is ready and there is a master that knows its backup, if any."""
         ready = all(machine.pod and machine.pod.worker.ready for machine in self.machines.values())
-        leaders = {self.epoch.primary, self.epoch.backup} - {None}
-        return ready and len(leaders) == min(2, len(self.machines))
+        if not ready or (machine := self.machines.get(self.epoch.primary or "")) is None:
+            return False
+        # The master learns of a committed epoch a little later, and refuses uploads until then.
+        session = machine.pod.worker.session if machine.pod else None
+        master = session.master if session else None
+        return master is not None and (master.primary.epoch.backup is not None or len(self.machines) == 1)
 
     def ask(self, environ: dict[str, Any]) -> ResponseStream:
         """Send a WSGI request to the master, and return the response as soon as it has begun.

@@ -44,3 +44,24 @@ def test_a_large_request_body_is_not_held_in_memory(tmp_path):
         tracemalloc.stop()
     assert received == [size]
     assert peak < size / 4
+
+
+UPLOAD_AT_ONCE = """
+import os, sys, app, eventlet
+from pathlib import Path
+from lab.simulated import clock
+clock.begin(int(sys.argv[2]))
+from werkzeug.test import EnvironBuilder
+from lab.simulated.laboratory import Laboratory
+laboratory = Laboratory(Path(sys.argv[1]), {"MIN_NODES": "2"}, 2)
+while not laboratory.is_whole():
+    eventlet.sleep(0.0002)
+form = {"job": "wordcount", "image": (open(app.__file__, "rb"), "a.txt")}
+print(laboratory.ask(EnvironBuilder("/upload", method="POST", data=form).get_environ()).head[0], flush=True)
+os._exit(0)
+"""
+
+
+def test_the_lab_accepts_an_upload_as_soon_as_it_is_whole(tmp_path):
+    process = python("-c", UPLOAD_AT_ONCE, tmp_path, "1", timeout=120)
+    assert process.stdout == "200 OK\n", process.stderr
