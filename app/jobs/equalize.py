@@ -25,6 +25,8 @@ _EXTENSIONS = {"TIFF": ".tiff", "PNG": ".png", "JPEG": ".jpg"}
 # Compression is the slowest step, so each task compresses its own band. A JPEG is encoded as a whole.
 _ENCODERS = {"TIFF": tiff.encoded, "PNG": png.encoded}
 _WRITERS = {"TIFF": tiff.write, "PNG": png.write, "JPEG": jpeg.write}
+# A picture with more rows than this is narrow, so it gets higher bands instead of many tiny tasks.
+_TALL_ROWS = 1 << 16
 
 
 class Equalize(Job):
@@ -48,7 +50,8 @@ class Equalize(Job):
             plain = start is not None
             picture = opened.picture if plain else decoding.write_pixels(opened, array)
             picture = metadata.with_metadata(opened, picture)
-            rows = min(picture.height, max(chunk_size, math.ceil(picture.height / MAX_PIECES)))
+            rows = chunk_size * math.ceil(picture.height / _TALL_ROWS)
+            rows = min(picture.height, max(rows, math.ceil(picture.height / MAX_PIECES)))
             picture = picture.model_copy(update={"piece_rows": rows})
             pieces = reading.split_rows(source if plain else array, start or 0, picture)
             return Split(pieces, picture.model_dump(mode="json", exclude_defaults=True), in_source=plain)

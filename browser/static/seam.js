@@ -100,17 +100,22 @@ async function decoded(form) {
     const { data } = sheet.getImageData(0, 0, width, height);
     const grey = Uint8Array.from({ length: width * height }, (_, at) =>
       Math.round(0.299 * data[4 * at] + 0.587 * data[4 * at + 1] + 0.114 * data[4 * at + 2]));
-    form.set("image", new File([`P5\n${width} ${height}\n255\n`, grey], file.name));
+    const isOpaque = grey.every((_, at) => data[4 * at + 3] === 255);
+    const pixels = isOpaque ? grey : Uint16Array.from(grey, (level, at) => level | (data[4 * at + 3] << 8));
+    form.set("image", new File([`${isOpaque ? "P5" : "PA"}\n${width} ${height}\n255\n`, pixels], file.name));
   }
   return form;
 }
 
 async function asPng(bytes) {
-  const [, size] = new TextDecoder().decode(bytes.subarray(0, 40)).split("\n");
+  const [kind, size] = new TextDecoder().decode(bytes.subarray(0, 40)).split("\n");
   const [width, height] = size.split(" ").map(Number);
-  const grey = bytes.subarray(-width * height);
-  const pixels = new Uint32Array(grey.length);
-  for (let at = 0; at < grey.length; at++) pixels[at] = 0xff000000 | (grey[at] * 0x010101);
+  const channels = kind === "PA" ? 2 : 1;
+  const samples = bytes.subarray(-width * height * channels);
+  const pixels = new Uint32Array(width * height);
+  for (let at = 0; at < pixels.length; at++) {
+    pixels[at] = ((channels === 2 ? samples[2 * at + 1] : 255) << 24) | (samples[channels * at] * 0x010101);
+  }
   const sheet = new OffscreenCanvas(width, height);
   sheet.getContext("2d").putImageData(new ImageData(new Uint8ClampedArray(pixels.buffer), width, height), 0, 0);
   return sheet.convertToBlob({ type: "image/png" });

@@ -26,6 +26,16 @@ def equalized_colour(picture):
     return moved.clip(0, np.iinfo(colours.dtype).max).astype(colours.dtype)
 
 
+def assert_equalized_where_visible(new, old):
+    """Assert that alpha is unchanged, and that the visible pixels are equalized as a picture of their own."""
+    np.testing.assert_array_equal(new[..., -1], old[..., -1], strict=True)
+    visible = old[..., -1] != 0
+    if visible.any():
+        alone = old[visible][:, :-1]
+        expected = equalized(alone) if alone.shape[1] == 1 else equalized_colour(alone)
+        np.testing.assert_array_equal(new[visible][:, :-1], expected)
+
+
 def pixels(path):
     with Image.open(path) as picture:
         return np.asarray(picture)

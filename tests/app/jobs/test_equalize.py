@@ -11,7 +11,7 @@ from PIL import Image
 from app.jobs import run_locally
 from app.jobs.equalize import JOB
 from app.jobs.pictures.png import chunks
-from tests.app.jobs.reference import equalized, equalized_colour, pixels
+from tests.app.jobs.reference import assert_equalized_where_visible, equalized, equalized_colour, pixels
 
 RANDOM = np.random.default_rng(20_25)
 HEIGHT, WIDTH = 61, 47  # no multiple of any band
@@ -69,6 +69,14 @@ def test_number_of_pieces_is_limited(tmp_path, monkeypatch, kind):
     source = RANDOM.integers(0, 256, (201, 2)).astype(np.uint8)
     job_run = run_locally(JOB, saved(Image.fromarray(source), tmp_path, kind), tmp_path, chunk_size=1)
     assert 50 < len(job_run.split.pieces) <= 100
+    np.testing.assert_array_equal(pixels(job_run.out), equalized(source))
+
+
+@pytest.mark.parametrize(("kind", "options"), [("png", {}), ("tiff", {"compression": "tiff_lzw"})])
+def test_a_very_tall_picture_gets_few_pieces(tmp_path, kind, options):
+    source = RANDOM.integers(0, 200, (300_000, 1)).astype(np.uint8)
+    job_run = run_locally(JOB, saved(Image.fromarray(source), tmp_path, kind, **options), tmp_path, 1024)
+    assert len(job_run.split.pieces) <= 64
     np.testing.assert_array_equal(pixels(job_run.out), equalized(source))
 
 
@@ -148,10 +156,7 @@ def test_colours_keep_their_hue(tmp_path):
 @pytest.mark.parametrize("mode", ["LA", "RGBA"])
 def test_alpha_is_kept_as_it_was(tmp_path, kind, mode):
     source = colours(mode)
-    new, before = result(source, tmp_path, kind), np.asarray(source)
-    expected = equalized(before[..., :1]) if mode == "LA" else equalized_colour(source)
-    np.testing.assert_array_equal(new[..., :-1], expected, strict=True)
-    np.testing.assert_array_equal(new[..., -1], before[..., -1])
+    assert_equalized_where_visible(result(source, tmp_path, kind), np.asarray(source))
 
 
 def test_a_palette_of_greys_becomes_grey(tmp_path):
@@ -168,9 +173,8 @@ def test_a_palette_with_transparency_keeps_it(tmp_path, transparency):
     with Image.open(path) as source, Image.open(job_run.out) as new:
         assert (source.mode, new.mode) == ("P", "RGBA")
         before, after = source.convert("RGBA"), np.asarray(new)
-    np.testing.assert_array_equal(after[..., 3], np.asarray(before)[..., 3])
     assert len(set(after[..., 3].ravel().tolist())) > 1
-    np.testing.assert_array_equal(after[..., :3], np.asarray(equalized_colour(before)))
+    assert_equalized_where_visible(after, np.asarray(before))
 
 
 def test_a_transparent_level_or_colour_becomes_alpha(tmp_path):

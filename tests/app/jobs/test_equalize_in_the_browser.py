@@ -7,12 +7,13 @@ import pytest
 
 from app.jobs.job import Unusable
 from browser.shims import equalize
+from tests.app.jobs.reference import assert_equalized_where_visible
 from tests.app.worker.conftest import as_file, is_equalized, noise
 
 
-def result_of(picture, folder):
+def result_of(content, folder):
     source, out = folder / "in", folder / "out"
-    source.write_bytes(as_file(picture, "PPM"))
+    source.write_bytes(content)
     job = equalize.JOB
     split = job.split(source, folder / "none", 7)
     pieces = [source.read_bytes()[piece.offset :][: piece.length] for piece in split.pieces]
@@ -27,7 +28,16 @@ def result_of(picture, folder):
 def test_tab_job_matches_the_reference(picture, tmp_path, monkeypatch):
     monkeypatch.setattr(equalize, "_TASK_S", 0)
 
-    assert is_equalized(result_of(picture, tmp_path), picture)
+    assert is_equalized(result_of(as_file(picture, "PPM"), tmp_path), picture)
+
+
+@pytest.mark.parametrize("most_alpha", [0, 2])
+def test_tab_job_counts_only_visible_pixels(most_alpha, tmp_path, monkeypatch):
+    monkeypatch.setattr(equalize, "_TASK_S", 0)
+    pixels = np.dstack([noise(20, 30), np.random.default_rng(0).integers(0, most_alpha + 1, (20, 30), "u1")])
+    head = b"PA\n30 20\n255\n"
+    output = result_of(head + pixels.tobytes(), tmp_path).removeprefix(head)
+    assert_equalized_where_visible(np.frombuffer(output, "u1").reshape(pixels.shape), pixels)
 
 
 def test_preview_is_scaled_down_and_a_text_file_is_refused(tmp_path):

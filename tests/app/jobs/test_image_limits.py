@@ -21,7 +21,7 @@ from app.jobs.job import Unusable
 from app.jobs.pictures.png import chunk
 from docs.generate import pictures
 from tests.app.jobs.every_tiff import every_kind, outcomes_of
-from tests.app.jobs.reference import equalized, equalized_colour
+from tests.app.jobs.reference import assert_equalized_where_visible, equalized, equalized_colour
 
 RANDOM = np.random.default_rng(26)
 LEVELS = RANDOM.integers(0, 60_000, (31, 37, 4)).astype(np.uint16)
@@ -69,7 +69,7 @@ def test_pictures_page_matches_the_result_for_every_kind():
 
     outcomes = [outcome.said for outcome in found.values()]
     assert set(outcomes) == {"exact", "refused"}
-    assert outcomes.count("exact") == 1878
+    assert outcomes.count("exact") == 1986
     tables = pictures.tiff_tables(found)
     assert pictures.regenerated(page, tables) == page, "out of date: run `python -m docs.generate.pictures`"
 
@@ -110,7 +110,7 @@ def without_its_first_strip(levels):
     ("content", "kind"),
     [
         (tiff(np.moveaxis(LEVELS[..., :3], -1, 0), photometric="rgb", planarconfig="separate"), "in planes"),
-        (tiff(LEVELS[..., :2], photometric=1, extrasamples=["unassalpha"]), "grey and alpha, 16-bit"),
+        (tiff(LEVELS[..., :2], photometric=1, extrasamples=["assocalpha"]), "premultiplied alpha, 16-bit"),
         (tiff(GREY.astype(np.int8)), "8-bit signed"),
         (bytes(imagecodecs.jpeg_encode(GREY >> 4, bitspersample=12)), "12 bits per sample"),
         (tiff(GREY, compression="packbits", predictor=2), "PackBits, horizontal predictor"),
@@ -140,10 +140,35 @@ def test_a_cameras_raw_picture_is_not_taken_for_its_thumbnail(tmp_path):
     assert "a camera's raw picture" in refusal_message(out.getvalue(), tmp_path)
 
 
+STACK = np.stack([GREY] * 5)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"imagej": True, "truncate": True},
+        {"truncate": True},
+        {"volumetric": True},
+        {"volumetric": True, "tile": (16, 16), "compression": "zlib"},
+        {"truncate": True, "extratags": [(33629, 5, 5, (1,) * 10)], "description": "MetaMorph"},
+    ],
+    ids=str,
+)
+def test_a_stack_with_one_directory_is_refused(tmp_path, options):
+    tifffile.imwrite(out := io.BytesIO(), STACK, photometric="minisblack", **options)
+    assert "contains 5 pictures" in refusal_message(out.getvalue(), tmp_path)
+
+
+@pytest.mark.parametrize("compression", [None, "lzw"])
+def test_one_picture_may_keep_the_description_of_its_stack(tmp_path, compression):
+    content = tiff(GREY, description="ImageJ=1.53t\nimages=5\n", compression=compression)
+    np.testing.assert_array_equal(output_pixels(content, tmp_path), equalized(GREY))
+
+
 def test_reduced_copy_or_mask_does_not_count_as_a_page(tmp_path):
     page = {"data": GREY, "compression": "lzw"}
     copy = {"data": GREY[::2, ::2], "subfiletype": 1}
-    mask = {"data": GREY > 9_000, "subfiletype": 4, "photometric": 4}
+    mask = {"data": np.ones(GREY.shape, bool), "subfiletype": 4, "photometric": 4}
     for pages in ([page, copy, mask], [copy, page]):
         out = io.BytesIO()
         with tifffile.TiffWriter(out) as file:
@@ -181,8 +206,7 @@ def test_a_transparent_level_of_16_bits_becomes_alpha(tmp_path):
     out = io.BytesIO()
     Image.fromarray(GREY).save(out, "PNG", transparency=int(GREY[3, 4]))
     new = output_pixels(out.getvalue(), tmp_path)
-    np.testing.assert_array_equal(new[..., 0], equalized(GREY))
-    np.testing.assert_array_equal(new[..., 1], np.where(GREY[3, 4] == GREY, 0, 65535))
+    assert_equalized_where_visible(new, np.dstack([GREY, np.uint16(65535) * (GREY[3, 4] != GREY)]))
 
 
 @pytest.mark.parametrize("write", [tiff, imagecodecs.png_encode], ids=["TIFF", "PNG"])

@@ -226,3 +226,35 @@ def test_a_new_process_divides_its_first_japanese_line_like_later_ones(mark):
 def test_the_words_of_a_japanese_line_do_not_depend_on_the_line_before_it():
     words("日本")  # loads the dictionary
     assert words("(゜゜)\nーーそうだ") == words("(゜゜)") + words("ーーそうだ")
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("\x1b[32mINFO\x1b[0m ready \x1b[38;5;196minfo\x1b(B\x1b[m", {"info": 2, "ready": 1}),
+        ("re\x1b[01;31m\x1b[Kad\x1b[m\x1b[Ky", {"ready": 1}),
+        ("\x1b[?25lone\x1b[2;1Htwo\x1b[5Cone", {"one": 2, "two": 1}),
+        ("\x1b]0;my title\x07\x1b]8;;file:///a\x1b\\link\x1b]8;;\x1b\\", {"link": 1}),
+    ],
+    ids=["colours", "grep", "cursor", "title and link"],
+)
+def test_a_terminals_escape_sequences_are_no_words(tmp_path, text, expected):
+    assert counted(run_locally(JOB, put(text, tmp_path), tmp_path)) == expected == Counter(words(text))
+
+
+@pytest.mark.parametrize("most_bytes", range(60, 74))
+def test_a_line_without_spaces_is_not_cut_inside_a_colour_code(tmp_path, monkeypatch, most_bytes):
+    monkeypatch.setattr(wordcount, "MAX_PIECE_BYTES", most_bytes)
+    text = "\x1b[1;34mab\x1b[0m," * 20
+    assert counted(run_locally(JOB, put(text, tmp_path), tmp_path)) == {"ab": 20}
+
+
+@pytest.mark.parametrize("lines_before", [0, 30_000])
+@pytest.mark.parametrize(
+    ("word", "encoding"),
+    [("日本", "iso2022_jp"), ("한국", "iso2022_kr"), ("café", "cp1252"), ("\0", "ascii")],
+)
+def test_the_refusal_of_another_encoding_names_the_line(tmp_path, monkeypatch, word, encoding, lines_before):
+    monkeypatch.setattr(wordcount, "MAX_PIECE_BYTES", 10_000)
+    text = b"a line\n" * lines_before + f"in {word} too\n".encode(encoding)
+    assert f"(line {lines_before + 1:,})" in str(refusal(text, tmp_path))
