@@ -92,6 +92,20 @@ RIGHT = _rows("""
 # two phases
     phases = ["count", "again"]
     def finish(self, given, results, about, out): out.write_bytes(self.reduce(results, about))
+# two loops over the results
+    def reduce(self, results, about):
+        super().reduce(results, about)
+        return super().reduce(results, about)
+# results of the only phase
+    def finish(self, given, results, about, out):
+        self.reduce(results, about)
+        out.write_bytes(self.reduce(results, about))
+# reduce has its own about
+    def split(self, source, array, size): return cut(source, size, extra=[0])
+    def reduce(self, results, about):
+        about["extra"].append(1)
+        return super().reduce(results, about)
+    def finish(self, given, results, about, out): out.write_bytes(b"%d" % (int(given) + sum(about["extra"])))
 # arrays
     def map(self, phase, piece, given, about): return np.full((2, 2), lines(piece))[:, 0]
     def reduce(self, results, about): return b"%d" % sum(np.frombuffer(one, int)[0] for one in results)
@@ -135,6 +149,8 @@ REFUSED = _rows("""
     def map(self, phase, piece, given, about): return b"%d" % lines(piece.tobytes())
 # results as a list -> has no len
     def reduce(self, results, about): return b"%d" % len(results)
+# results as an iterator -> iter.results.
+    def reduce(self, results, about): return next(results)
 # no comma -> comma
     phases = ("count")
 # reserved phase -> rename
@@ -155,9 +171,10 @@ REFUSED = _rows("""
     def split(self, source, array, size): return Split(list(cut_text(source, size)), None, True)
 # huge number in about -> 62 bits
     def split(self, source, array, size): return cut(source, size, seeds=[1 << 62])
-# infinity in about -> NoneType
+# infinity in about -> infinity or NaN
     def split(self, source, array, size): return cut(source, size, most=float("inf"))
-    def map(self, phase, piece, given, about): return b"%d" % min(lines(piece), about["most"])
+# NaN in about -> infinity or NaN
+    def split(self, source, array, size): return cut(source, size, means={"a": [float("nan")]})
 # large about -> znode
     def split(self, source, array, size): return cut(source, size, text=PADDING.decode())
 # only the pieces -> must return Split
