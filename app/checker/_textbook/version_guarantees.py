@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from itertools import permutations
 from typing import TypeAlias
 
+from app.checker._textbook.screens import TAB_DOUBT
 from app.checker._textbook.version_notation import Step
 from app.checker.check_all_models import Finding, Guarantee
 from app.checker.history import HistoryError
@@ -23,12 +24,24 @@ _KINDS: dict[Guarantee, tuple[str, str, str]] = {
 }
 
 
-def session_findings(steps: Sequence[Step]) -> dict[Guarantee, Finding]:
-    """Return the finding for each session guarantee.
+def session_findings(readings: Sequence[Sequence[Step]]) -> dict[Guarantee, Finding]:
+    """Return the finding for each session guarantee. It is undecided unless all readings agree.
+
+    Args:
+        readings: The entries, as each width of a tab places them.
 
     Raises:
         HistoryError: The versions contradict each other.
     """
+    first, *others = map(_findings, readings)
+    doubt = Finding("undecided", 0, f"{TAB_DOUBT}: use spaces instead")
+    return {
+        name: finding if all(other[name].verdict == finding.verdict for other in others) else doubt
+        for name, finding in first.items()
+    }
+
+
+def _findings(steps: Sequence[Step]) -> dict[Guarantee, Finding]:
     operations, includes = _by_descent(steps) if steps[0].process else _by_write_sets(steps)
     findings = {}
     for name, (first, second, untested) in _KINDS.items():

@@ -122,3 +122,14 @@ def test_generated_histories_agree_with_the_definitions():
             assert verdict == ("held" if all(map(all, results)) else expected), text
             seen[model, verdict] += 1
     assert len(seen) == 12
+
+
+@pytest.mark.parametrize(("last", "verdict"), [("W2(x1;x2)", "held"), ("W2(x1|x2)", "violated")])
+def test_a_model_on_which_both_widths_of_a_tab_agree_is_decided(last, verdict):
+    assert verdicts(f"L1:\tW1(x1)\nL2:        {last}  R1(x2)")["read your writes"] == verdict
+
+
+def test_a_model_that_depends_on_the_width_of_a_tab_is_undecided():
+    text = "L1:\t\t\t\t\tW1(x1)\nL2: W2(x1|x2)               R1(x2)"
+    assert {verdicts(text.expandtabs(width))["read your writes"] for width in (4, 8)} == {"held", "violated"}
+    assert verdicts(text)["read your writes"] == "undecided"
