@@ -38,7 +38,7 @@ import app  # noqa: F401 (imported before eventlet, which would otherwise print 
 from app._project.shell import quoted_program
 from app.command_hints import python_command
 from proof.bench.defaults import SAMPLES
-from proof.common import name_list_type, number_in_range, output_folder
+from proof.common import AddNames, name_list_type, number_in_range, output_folder
 
 SUMMARY = "Benchmark the protocols and the workers: latency against raw ZooKeeper calls, and scaling."
 # The sections, in the order in which they run.
@@ -80,6 +80,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     add("--samples", type=samples, default=SAMPLES, metavar="N", help=help_text)
     add(
         "--only",
+        action=AddNames,
         type=section_names,
         default=all_sections,
         metavar="NAME[,NAME]",

@@ -16,7 +16,7 @@ import os
 import sys
 import time
 
-from proof.common import name_list_type, output_folder
+from proof.common import AddNames, name_list_type, output_folder
 from proof.matrix.mechanisms import NAMES
 
 SUMMARY = "Measure which consistency guarantees each replication mechanism keeps, with and without faults."
@@ -25,7 +25,14 @@ SUMMARY = "Measure which consistency guarantees each replication mechanism keeps
 def add_options(parser: argparse.ArgumentParser) -> None:
     """Add the options of ``python -m proof matrix`` to the parser."""
     add, help_text = parser.add_argument, f"measure only these mechanisms: {', '.join(NAMES)}"
-    add("--rows", type=name_list_type("row", NAMES), default=NAMES, metavar="NAME[,NAME]", help=help_text)
+    add(
+        "--rows",
+        action=AddNames,
+        type=name_list_type("row", NAMES),
+        default=NAMES,
+        metavar="NAME[,NAME]",
+        help=help_text,
+    )
     add(
         "--seed",
         type=int,

@@ -21,7 +21,11 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     """Add the command's options to ``parser``."""
     add = parser.add_argument
     add(
-        "--only", nargs="+", metavar="NAME", help="test only these mutants, or all mutants of these workloads"
+        "--only",
+        action="extend",
+        nargs="+",
+        metavar="NAME",
+        help="test only these mutants, or all mutants of these workloads",
     )
     kind, help_text = (
         number_in_range("seconds", 1.0, 3600.0),

@@ -15,7 +15,7 @@ from lab.__main__ import main
 from lab._commands import COMMANDS
 from lab.zookeeper import backends
 from tests import forked
-from tests.commands import python
+from tests.commands import python, surroundings
 from tests.conftest import ROOT, until
 from tests.lab.conftest import need
 from tests.lab.supervisor import RUN_S, containers_and_networks
@@ -233,3 +233,13 @@ def test_the_job_process_refuses_to_be_started_by_hand(arguments):
     result = python("-m", "app.jobs", *arguments)
     assert (result.returncode, result.stderr.count("\n")) == (2, 1)
     assert "docs/guides/mapreduce-jobs.md" in result.stderr
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["run --servers 5 -- true", "up --backend java", "up --simulated --servers 1", "matrix --servers 5"],
+)
+def test_a_choice_of_servers_that_are_not_started_is_refused(command):
+    process = python("-m", "lab", *command.split(), env=surroundings() | {"ZK_HOSTS": "127.0.0.1:1"})
+    assert (process.returncode, process.stderr.count("\n")) == (2, 1)
+    assert "has no effect" in process.stderr

@@ -11,7 +11,7 @@ from lab.zookeeper import java_install
 from proof.bench import SECTIONS
 from proof.bench.results import label
 from proof.bench.run import _WORKERS
-from tests.commands import python
+from tests.commands import python, surroundings
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
@@ -36,7 +36,7 @@ def bench(*options):
     """Run the benchmark at its smallest size, and return its JSON report."""
     backend = "java" if java_install.find() else "auto"  # containers take more processor time
     options = ("--samples", "1", "--servers", "1", "--backend", backend, "--json", *options)
-    result = python("-m", "proof", "bench", *options, timeout=1200)
+    result = python("-m", "proof", "bench", *options, timeout=1200, env=surroundings())
     assert result.returncode in (0, BUSY), f"{result.stdout}\n{result.stderr}"
     report = json.loads(result.stdout)
     assert (result.returncode == BUSY) == bool(report["left_out"])

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from proof import mutants
 from proof.mutation.runner import run_mutant
 from proof.simulation.workloads import WORKLOADS
@@ -83,3 +84,24 @@ def test_exception_in_a_green_thread_puts_the_search_in_doubt(raising_project):
 def test_mutant_that_only_raises_is_not_killed(raising_project):
     mutant = mutants.Mutant("raises", "quorum", "", Path(os.devnull))
     assert run_mutant(mutant, raising_project, 60, 1, seeds=1).ending == "undecided"
+
+
+def test_two_violations_do_not_share_the_timeline(tmp_path):
+    tree = copy_of_the_code(tmp_path)
+    source = (
+        "from app.checker.verdict import violated\n"
+        "from proof.simulation.harness import SimulationHarness\n"
+        "def play(spec):\n"
+        "    return SimulationHarness(spec).run_result([('rule', violated('broken'))], 1)\n"
+    )
+    for name in ("one", "two"):
+        (tree / f"proof/simulation/workloads/{name}_workload.py").write_text(source, encoding="utf-8")
+    script = (
+        "import sys; from proof.simulation import command; from proof.__main__ import main\n"
+        "parallel = command.run_in_parallel\n"  # let both runs end, as they can on two cores
+        "command.run_in_parallel = lambda specs, *_, **__: parallel(specs, 1, lambda: False)\n"
+        "main('simulate --workload one --workload two --seed 1 --timeline seen.html'.split())"
+    )
+    result = python("-c", script, cwd=tree, env=os.environ | REPRODUCIBLE_ENVIRONMENT)
+    assert len({*re.findall(r"^timeline +(.*)", result.stdout, re.M)}) == 2, result.stdout + result.stderr
+    assert "one, seed 1" in (tree / "seen.html").read_text(encoding="utf-8")
