@@ -8,7 +8,6 @@ not unexpected if a fault or the protocol raises it on purpose, or if a caller o
 import errno
 import logging
 import sys
-import sysconfig
 import threading
 import traceback
 from collections.abc import Callable, Iterator
@@ -22,6 +21,7 @@ from eventlet.green import threading as green_threading
 from eventlet.hubs import hub
 from kazoo.handlers import eventlet as kazoo_handler
 
+from app._project.folders import TOP
 from app.checker.verdict import Verdict
 from app.errors import AppError, BadSettingError
 from app.zookeeper import client as zk
@@ -58,9 +58,15 @@ def describe(error: BaseException) -> str:
     message = str(error).strip().partition("\n")[0][:_MAX_MESSAGE_CHARS]
     text = f"{type(error).__name__}: {message}" if message else type(error).__name__
     places = [(frame.f_code.co_filename, line) for frame, line in traceback.walk_tb(error.__traceback__)]
-    libraries = ("<", *(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib")))
-    places = [place for place in places if not place[0].startswith(libraries)] or places
+    places = [place for place in places if not _is_library(Path(place[0]))] or places
     return f"{text} ({Path(places[-1][0]).name}, line {places[-1][1]})" if places else text
+
+
+def _is_library(file: Path) -> bool:
+    """Return whether a file is Python's or a package's. An installed copy of this project is neither."""
+    in_package = not {"site-packages", "dist-packages"}.isdisjoint(file.parts)
+    is_standard = file.is_relative_to(Path(traceback.__file__).parent) or file.name.startswith("<frozen")
+    return (in_package or is_standard) and not file.is_relative_to(TOP / "app")
 
 
 def replacements(note: Callable[[BaseException], bool]) -> dict[tuple[Any, str], Any]:

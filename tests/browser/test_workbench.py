@@ -19,6 +19,7 @@ from tests.browser.pages import (
     type_keys,
 )
 from tests.browser.test_attack import COUNTS_VALUES
+from tests.commands import ROOT
 from tests.homework import eventual_answers
 from tests.user_files import user_modules
 
@@ -115,6 +116,18 @@ def test_the_address_of_an_unchanged_file_runs_it_with_random_faults(page, site)
     page.locator(".cm-content").press("#")  # during the run
     assert outcome(page) == "good"
     assert page.locator("#text-changed").is_visible()
+
+
+def test_an_exception_in_a_green_thread_gives_no_green_result(page, site):
+    page.goto(f"{site}/break.html?exercise=app/consistency/quorum.py")
+    page.locator("#own-change").wait_for()
+    page.get_by_text("More options").click()
+    page.locator("[name=seeds]").fill("1")
+    code = (ROOT / "app/consistency/quorum.py").read_text(encoding="utf-8")
+    replace_code(page, code.replace("return offered > held", "return true"))
+    submit(page)
+    assert outcome(page) == "warn"
+    assert re.search(r"NameError: .* \(quorum.py, line \d+\)", page.locator("#outcome").text_content())
 
 
 def test_an_exercise_of_a_course_module_breaks_its_protocol(page, site):
