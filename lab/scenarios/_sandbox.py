@@ -22,8 +22,8 @@ from eventlet import hubs, tpool
 from greenlet import getcurrent
 from kazoo.handlers import eventlet as kazoo_handler
 
+from app import exception_hooks
 from app.concurrency import run_all
-from app.harness import unexpected_errors
 from app.trace import hooks
 from lab.scenarios._hub import NeverEnds, StillHub
 from lab.simulated import clock
@@ -73,7 +73,7 @@ _REPLACEMENTS: dict[tuple[Any, str], Any] = {
     (tpool, "execute"): _during_moves(
         tpool.execute, lambda hub, call, *a, **k: run_all(lambda: call(*a, **k))[0]
     ),
-    **unexpected_errors.replacements(_note_error),
+    **exception_hooks.replacements(_note_error),
     # kazoo registers each client with atexit, which would keep every discarded world alive.
     (kazoo_handler, "atexit"): SimpleNamespace(register=id, unregister=id),
     (logging.root, "handlers"): [logging.NullHandler()],  # keeps the log off the screen

@@ -26,6 +26,7 @@ from app.demo.pod_client import ParticipatingPods
 from app.demo.remote_participants import RemoteActor
 from app.demo.run_root import RunRoot
 from app.errors import BadSettingError, InDoubt, Malformed, NoBackup, Refused
+from app.harness.unexpected_errors import UnexpectedErrors
 from app.zookeeper import client as zk, paths
 from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, listening, visit
 
@@ -322,3 +323,12 @@ def new_port_counter():
     """Return a function that counts the listening ports opened since this call."""
     before = listening()
     return lambda: len(listening() - before)
+
+
+def test_the_demo_learns_of_an_unexpected_exception_in_the_worker(worker, demo):
+    demo.pod(CONFIG)
+    (guest,) = worker.guests._guests.values()
+    errors = UnexpectedErrors()
+    with errors.watching():
+        guest._errors.add(KeyError("size"))  # a real one would reach the demo directly, in this one process
+        assert eventually(lambda: errors.first) == f"KeyError: 'size' in {worker.name}"

@@ -15,7 +15,8 @@ from kazoo.protocol.states import Callback
 
 from app.checker.verdict import Verdict
 from app.errors import BadSettingError, InDoubt, Refused
-from app.harness.unexpected_errors import UnexpectedErrors, describe, report_from_other_process
+from app.exception_hooks import describe, report_from_other_process
+from app.harness.unexpected_errors import UnexpectedErrors
 
 HELD = Verdict("held", "nothing is wrong")
 
@@ -113,6 +114,15 @@ def test_an_exception_after_the_run_does_not_count():
     errors = after(lambda: None)
     in_a_catch_all()
     assert errors.first is None
+
+
+def test_a_collector_outlasts_an_older_one():
+    older, younger, error = UnexpectedErrors(), UnexpectedErrors(), logging.Logger.error
+    older.start()
+    with younger.watching():
+        older.stop()
+        in_a_catch_all()
+    assert (older.first, bool(younger.first), logging.Logger.error) == (None, True, error)
 
 
 def test_the_description_from_a_child_process_is_kept():
