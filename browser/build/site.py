@@ -16,7 +16,6 @@ from importlib import metadata
 from pathlib import Path
 
 from browser.build import links
-from browser.build._handout import is_handout
 from browser.build._reuse import cached
 from browser.build.documentation import write_docs
 from browser.build.levels import write_levels
@@ -122,8 +121,6 @@ def write_pages(into: Path) -> None:
     write_html(into)
     write_docs(into)  # they link to the pages that exist
     links.publish_hidden_files(into)
-    if is_handout():  # a handout lacks some pages and assignments
-        links.remove_dead_links(into, ASSIGNMENTS)
 
 
 def _replace_site() -> None:

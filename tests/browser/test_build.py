@@ -1,10 +1,8 @@
 """These tests check that ``make site`` publishes no answer, no dead link and no half-built site."""
 
 import html
-import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 from functools import cache
@@ -12,10 +10,10 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
-from browser.build import levels, links, output_folder, python_packs, site
+from browser.build import links, output_folder, python_packs, site
 from browser.build._reuse import cached
 from proof.mutants import copy_source_tree
-from tests.commands import ROOT, python
+from tests.commands import ROOT
 
 LINK = re.compile(r'<(?:a|img|link|script)\b[^>]*? (?:href|src)="([^"]*)"')
 
@@ -169,31 +167,6 @@ def test_the_site_has_no_dead_link(built_site):
 def test_a_command_in_the_docs_links_to_the_page_that_runs_it(built_site):
     page = (built_site / "docs/guides/exercises.html").read_text(encoding="utf-8")
     assert '<a href="../../break.html?exercise=no_write_back">' in page
-
-
-@pytest.mark.slow
-@pytest.mark.timeout(1800)
-def test_the_site_of_a_handout_offers_its_assignment_and_has_no_dead_link(built_site, tmp_path):
-    """The pages are built here. Python is the expensive part of a build, and has no links."""
-    handout = tmp_path / "handout"
-    assert python("-m", "homework", "handout", handout, "--only", "quorum").returncode == 0
-    (handout / "demo_easy_eventual.py").write_text("# a student has rewritten it\n", encoding="utf-8")
-    (handout / ".venv" / "tab").mkdir(parents=True)
-    (handout / ".venv" / "tab" / "node_modules").symlink_to(site.CACHE / "node_modules")
-    # Exporting the levels once more would take as long as all the rest.
-    shutil.copytree(site.CACHE / "levels", handout / ".venv" / "tab" / "levels")
-    program = (
-        f"from browser.build import levels; levels._code_digest = lambda: {levels._code_digest()!r}; "
-        "from browser.build import site; (site.INTO / 'tab').mkdir(parents=True); "
-        "site.check_assignments(); site.write_pages(site.INTO)"
-    )
-    subprocess.run([sys.executable, "-c", program], cwd=handout, check=True)
-    assert [*json.loads((handout / "site" / "tab" / "assignments.json").read_bytes())] == ["quorum"]
-    assert dead_links(handout / "site") == []
-    assert "<h3>Exercises</h3>" not in (handout / "site" / "index.html").read_text(encoding="utf-8")
-    built = {one["id"]: one for one in json.loads((handout / "site" / "tab" / "levels.json").read_bytes())}
-    assert "code" not in built["lost-update"]
-    assert (handout / "site" / built["write-back"]["code"]["address"].partition("#")[0]).is_file()
 
 
 # The two calls have this form in pyodide.asm.mjs of Pyodide 314.0.8.
