@@ -3,7 +3,6 @@
 docs/teaching/chapters-and-levels.md describes their keys.
 """
 
-import re
 from collections import Counter
 from collections.abc import Iterable
 from itertools import product
@@ -11,9 +10,7 @@ from typing import Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from app._project.folders import EXERCISES
 from app._project.toml_files import Table, read_toml
-from browser.build._handout import is_handout
 from browser.build.locations import COURSE
 from lab.scenarios import Level
 
@@ -193,15 +190,9 @@ class _Levels(Table):
 
 
 def listed_levels() -> list[Entry]:
-    """Return the levels in the order of play. A handout lacks a level if it lacks the level's patch.
+    """Return the levels in the order of play.
 
     Raises:
         TomlError: The file is invalid.
     """
-    listed = read_toml(LEVELS_FILE, _Levels).level
-    return list(filter(_has_its_patch, listed)) if is_handout() else listed
-
-
-def _has_its_patch(entry: Entry) -> bool:
-    patch = re.search(r"patch\s*=\s*([\w-]+)", entry.first_line)
-    return patch is None or (EXERCISES / f"{patch[1]}.patch").is_file()
+    return read_toml(LEVELS_FILE, _Levels).level

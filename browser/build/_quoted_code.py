@@ -7,7 +7,6 @@ from pathlib import Path
 from urllib.parse import quote
 
 from browser.build._course_files import LEVELS_FILE, Code, Entry, listed_levels
-from browser.build._handout import is_handout
 from browser.build.locations import TOP
 from browser.build.python_packs import is_copy_of_assignment
 from lab.course_modules import DEMOS
@@ -47,11 +46,9 @@ def quotation(level: Entry) -> dict[str, str] | None:
     if code.file in DEMOS.values():
         print(f"make site: {problem}, so its win shows no code: {code.line}", file=sys.stderr)
         return None
-    if not is_handout():  # a handout has the file only in its archive
-        print(
-            f"make site: {problem}, so its win has no link: correct `code` in {LEVELS_FILE.name}",
-            file=sys.stderr,
-        )
+    print(
+        f"make site: {problem}, so its win has no link: correct `code` in {LEVELS_FILE.name}", file=sys.stderr
+    )
     return texts
 
 

@@ -13,17 +13,16 @@ from urllib.parse import quote, urlsplit
 
 from app._project import folders
 from app._project.toml_files import TomlError
+from browser.build import published
 from browser.build._course_files import (
     CHAPTERS_FILE,
     Entry,
     course_settings as course_settings,
     listed_levels,
 )
-from browser.build._handout import is_handout
 from browser.build._quoted_code import script_of
 from browser.build.locations import OWN_PAGES, SOURCE
-from homework.grading.isolated_run import ASSIGNMENTS
-from lab.course_modules import lessons
+from browser.build.published import lessons
 from proof.mutants import EXERCISES
 
 RECORDED_PARTS = ("watch", "predict")
@@ -88,9 +87,8 @@ def chapters(recorded: Mapping[str, Collection[str]] | None = None) -> list[Chap
     """
     tables = course_settings()["chapter"]
     levels = listed_levels()
-    if not is_handout():  # a handout lacks some assignments on purpose
-        for table in tables:
-            _check_references(table)
+    for table in tables:
+        _check_references(table)
     # A modified copy of a built-in demo that has its name is not a new subject.
     built_in_demos = {table.get("demo") for table in tables}
     taken = {table["id"] for table in tables}
@@ -119,9 +117,9 @@ def outline(course: Iterable[Chapter]) -> list[dict[str, Any]]:
 def _check_references(table: Mapping[str, Any]) -> None:
     """Raise TomlError if a chapter would lose a part, because its assignment or its page does not exist."""
     for name in table.get("assignments", []):
-        if name not in ASSIGNMENTS:
+        if name not in published.assignments():
             problem = f"the chapter {table['id']} names the unknown assignment {name!r}"
-            raise TomlError(CHAPTERS_FILE, f"{problem}: choose from {', '.join(ASSIGNMENTS)}")
+            raise TomlError(CHAPTERS_FILE, f"{problem}: choose from {', '.join(published.assignments())}")
     for part in table.get("parts", []):
         if not _is_page(part["address"]):
             problem = f"the chapter {table['id']} names the unknown page {part['address']!r}"
@@ -160,7 +158,7 @@ def _claim(script: Path) -> str:
 def _chapter(
     table: Mapping[str, Any], number: int | None, recorded_parts: Iterable[str], levels: list[Entry]
 ) -> Chapter:
-    """Build a chapter, without the parts that this copy of the project lacks, as a handout does."""
+    """Build a chapter, without the parts that this copy of the project lacks."""
     exercises = table.get("exercises") or [
         name
         for name, (workload, _) in EXERCISES.items()
@@ -168,7 +166,7 @@ def _chapter(
     ]
     if not _is_page("break.html"):
         exercises = []
-    assignments = [name for name in table.get("assignments", []) if name in ASSIGNMENTS]
+    assignments = [name for name in table.get("assignments", []) if name in published.assignments()]
     recorded = [Part(kind, kind.capitalize(), f"{quote(table['id'])}-{kind}.html") for kind in recorded_parts]
     editors = [f"break.html?exercise={quote(name)}" for name in exercises[:1]]
     games = [f"game.html?chapter={quote(table['id'])}"] if levels else []

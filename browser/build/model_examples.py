@@ -8,7 +8,6 @@ from pydantic import model_validator
 from app._project.toml_files import Table, TomlError, read_toml
 from app.checker.history import HistoryError
 from app.checker.textbook_notation import read_textbook_notation
-from browser.build._handout import is_handout
 from browser.build.levels import winning_histories
 from browser.build.locations import TOP
 from browser.build.output_folder import BuildError
@@ -70,8 +69,6 @@ def examples(file: Path = EXAMPLES_FILE) -> list[dict[str, Any]]:
             link = {"id": example.level, "title": level["title"], "address": level["address"]}
             shortest = level["histories"][0]
             found = {"level": link, "history": shortest, "report": wins[shortest], "wins": wins}
-        elif is_handout():
-            continue  # a handout may lack a level that needs a patch
         else:
             problem = f"example {example.id} names the unknown level {example.level!r}"
             raise TomlError(file, f"{problem}: choose from {', '.join(levels)}")

@@ -82,7 +82,7 @@ def _as_markdown(paragraph: str) -> str:
 
 def _link(path: re.Match[str]) -> str:
     file = TOP / f"{path[1]}.md"
-    if not file.is_file():  # a handout lacks some pages
+    if not file.is_file():
         return path[0]
     heading = re.search(r"^# (.+)", file.read_text(encoding="utf-8"), flags=re.M)
     return f"[{heading[1] if heading else file.name}]({path[1]}.html{path[2] or ''})"

@@ -11,10 +11,11 @@ from pydantic import field_validator
 
 from app._project import folders
 from app._project.toml_files import Table, TomlError, read_toml
+from browser.build import published
 from browser.build.locations import COURSE, TOP
 from browser.build.prose import from_docs, task_of
-from homework.grading.isolated_run import ASSIGNMENTS, load_assignment, starter_file
-from lab.course_modules import EXAMPLES, scripts
+from homework.grading.isolated_run import load_assignment, starter_file
+from lab.course_modules import EXAMPLES
 from lab.scenarios import protocol_files
 from proof.mutants import EXERCISES, Mutant, apply, catalogue, copy_source_tree
 
@@ -68,7 +69,7 @@ def _solutions_in(path: str) -> dict[str, str]:
     """Return the functions and classes of a file that an assignment asks for, each with that assignment."""
     return {
         function: name
-        for name in ASSIGNMENTS
+        for name in published.assignments()
         if TOP / path in _reference_files(name)
         for function in load_assignment(name).names
     }
@@ -126,7 +127,7 @@ def _enclosing_name(lines: list[str]) -> str:
 def _documented_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
     """Yield the patch, the workload and the texts of each exercise in docs/guides/exercises.md."""
     page = TOP / "docs/guides/exercises.md"
-    if not page.is_file():  # a handout has none
+    if not page.is_file():
         return
     file = COURSE / "exercises.toml"
     settings = read_toml(file, dict[str, _Exercise])
@@ -155,7 +156,7 @@ def _documented_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
 
 def _module_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
     """Yield the same for the patches of the course modules. A patch's comment names the rule it breaks."""
-    for module in scripts():
+    for module in published.scripts():
         mutants = [mutant for mutant in catalogue() if mutant.patch.match(f"{module}_*.patch")]
         mutants = [mutant for mutant in mutants if mutant.world == module]
         for mutant in mutants:
@@ -192,7 +193,7 @@ def _which_rule(broken: Mutant, mutants: list[Mutant]) -> dict[str, Any] | None:
 
 def assignments() -> dict[str, str]:
     """Return the text of each assignment as students receive it, by the assignment's name."""
-    return {name: starter_file(name).read_text(encoding="utf-8") for name in ASSIGNMENTS}
+    return {name: starter_file(name).read_text(encoding="utf-8") for name in published.assignments()}
 
 
 def tasks() -> dict[str, dict[str, Any]]:

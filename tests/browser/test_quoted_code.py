@@ -56,9 +56,3 @@ def test_a_line_that_is_gone_from_another_file_is_quoted_with_a_warning_and_no_l
     assert quotation(QUOTING["monotonic-reads"]).keys() == {"caption", "line", "place"}
     (warning,) = capsys.readouterr().err.splitlines()
     assert "monotonic-reads" in warning
-
-
-def test_a_handout_quotes_its_hidden_code_without_a_link(project, monkeypatch, capsys):
-    monkeypatch.setattr(_quoted_code, "is_handout", lambda: True)
-    assert quotation(QUOTING["monotonic-reads"]).keys() == {"caption", "line", "place"}
-    assert capsys.readouterr().err == ""

@@ -57,17 +57,6 @@ def test_a_handout_opens_the_assignment_that_was_handed_out(handout):
 
 
 @pytest.mark.slow
-def test_a_course_module_is_handed_out_without_its_solution_in_plain_text(tmp_path):
-    assert main(["handout", str(tmp_path), "--only", "commit"]) == 0
-    module = tmp_path / "docs" / "examples" / "commit"
-    assert [file.name for file in module.glob("*.py") if "def successor(" in file.read_text("utf-8")] == [
-        "commit.py"
-    ]
-    assert not list(module.glob("*.patch"))
-    assert "successor" in unwritten_functions(tmp_path)
-
-
-@pytest.mark.slow
 def test_a_course_module_in_the_current_directory_is_handed_out(tmp_path):
     module = tmp_path / "module"
     module.mkdir()

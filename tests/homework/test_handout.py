@@ -128,7 +128,7 @@ def test_a_patch_changes_the_hidden_code(handout):
 def test_every_target_of_make_help_has_its_files(handout):
     """Most targets take minutes, so only their modules are imported and their options are parsed."""
     targets = re.findall(r"^  ([a-z-]+) ", typed("make help", handout), re.M)
-    assert {"demo", "test", "deploy", "play", "homework", "site"} <= set(targets)
+    assert {"demo", "test", "deploy", "play", "homework"} <= set(targets)
     recipes = typed(f"make --dry-run {' '.join(targets)}", handout)
     assert not re.search(r"\btests\b|lab (?:mutants|power)", recipes)
     for command in set(re.findall(r" -m lab ([a-z-]+)", recipes)):
@@ -143,7 +143,10 @@ def test_every_make_command_in_a_page_is_a_target(handout):
         for target in re.findall(r"`make ([a-z-]+)", "`".join([prose(page), *commands(page)]))
     }
     assert ("commands.md", "homework") in named
-    assert {(page, target) for page, target in named if target not in targets} == set()
+    assert {(page, target) for page, target in named if target not in targets} == {
+        ("install.md", "site"),
+        ("install.md", "pages"),
+    }
 
 
 def test_no_link_is_broken(handout):
@@ -174,13 +177,31 @@ def test_code_that_looks_like_a_link_is_kept(handout):
         page.unlink()
 
 
-@pytest.mark.parametrize("name", ["eventual", "pair", "quorum", "causal"])
-def test_no_text_has_a_line_of_the_solution(name, handout):
+@pytest.fixture(scope="module")
+def handout_of_pair(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("pair")
+    write_handout(folder, ["pair"])
+    return folder
+
+
+def test_a_handout_has_neither_the_site_nor_the_instructors_tools_nor_another_module(handout_of_pair):
+    folders = "browser", "homework/instructor", "docs/generate", "docs/teaching", "docs/examples/commit"
+    assert [name for name in folders if (handout_of_pair / name).exists()] == []
+
+
+def test_a_handout_refuses_the_instructors_commands_in_a_line(handout_of_pair):
+    process = ended(sys.executable, "-m", "homework", "collect", ".", cwd=handout_of_pair)
+    assert (process.returncode, process.stderr.count("\n")) == (2, 1)
+
+
+@pytest.mark.parametrize("name", ["eventual", "pair", "quorum", "causal", "tasks"])
+def test_no_text_has_a_line_of_a_built_in_solution(name, handout_of_pair):
+    handout = handout_of_pair
     assignment = load_assignment(name)
     code = (ROOT / assignment.ours).read_text(encoding="utf-8")
     bodies = [node.body[1:] for node in ast.parse(code).body if getattr(node, "name", "") in assignment.names]
     lines = [ast.get_source_segment(code, line).splitlines()[0] for body in bodies for line in body]
-    results = [line for line in lines if line.startswith("return") and len(line) > 22]
+    results = [line for line in lines if len(line) > (22 if line.startswith("return") else 60)]
     texts = [
         file.read_text("utf-8") for file in handout.rglob("*.*") if file.suffix in (".py", ".md", ".patch")
     ]

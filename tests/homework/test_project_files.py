@@ -32,6 +32,7 @@ ADDITIONS = {
     "docs/syllabus.md": "# Syllabus\n",
     "docs/rooms/a.csv": "",
 }
+LISTED = ["docs/rooms/*.csv", "docs/examples/bank/demo_bank.py", "demo_mine.py"]
 
 
 def regenerated(top):
@@ -64,7 +65,8 @@ def clone(tmp_path_factory):
     for name, file in files.items():
         (top / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, top / name)
-    write(top, ADDITIONS | {LIST: list_text([*files, "docs/rooms/*.csv"])})
+    write(top, ADDITIONS | {LIST: list_text([*files, *LISTED])})
+    write(top, dict.fromkeys(["demo_hard_solution.py", "docs/examples/exam/demo_exam.py"], f"# {PRIVATE}\n"))
     for name, line in {"app/errors.py": "import app.tuning", "docs/index.md": "[Term](syllabus.md)"}.items():
         write(top, {name: f"{(top / name).read_text('utf-8')}\n{line}\n"})
     names = ["grades.csv", "my_solution.py", "quorum.py.bak", "exam.md", "a.png", "submissions/a/quorum.py"]
@@ -105,7 +107,7 @@ def test_a_handout_has_the_instructors_additions(handout):
 @pytest.mark.slow
 def test_the_additions_that_are_named_are_those_in_the_handout(handout):
     named = set(re.findall(r"^included.*: (.*)", handout[1], re.M))
-    unlisted = ADDITIONS.keys() - {"docs/rooms/a.csv"}
+    unlisted = ADDITIONS.keys() - {"docs/rooms/a.csv", *LISTED}
     assert named == {name for name in unlisted if (handout[0] / name).exists()}
 
 
@@ -139,9 +141,9 @@ def test_the_python_files_of_the_site_include_no_private_file(clone, tmp_path):
 
 
 @pytest.mark.slow
-def test_the_site_of_a_handout_has_the_hidden_reference_solution(handout, tmp_path):
-    copy_for_the_browser(handout[0], tmp_path)
-    assert (tmp_path / "app" / "consistency" / "quorum.py").exists()
+def test_the_site_offers_only_the_listed_modules(clone):
+    offered = run_in(clone, "-c", "from browser.build import published; print(*published.scripts())").stdout
+    assert {"bank", "exam", "hard_solution"} & set(offered.split()) == {"bank"}
 
 
 @pytest.mark.slow
@@ -164,4 +166,4 @@ def test_a_module_in_the_current_directory_brings_only_its_own_files(tmp_path, m
     assignment = dict.fromkeys(["bank.py", "bank_cases.py", "bank_in_place.py"], "")
     write(tmp_path, MODULE | assignment | {"bank_solution.py": "", "grades.csv": ""})
     monkeypatch.chdir(tmp_path)
-    assert set(project_files.files_of_current_module()) == {*MODULE, *assignment}
+    assert set(project_files.files_of_current_module(["bank"])) == {*MODULE, *assignment}
