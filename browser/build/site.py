@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from importlib import metadata
 from pathlib import Path
 
-from browser.build import links
+from browser.build import links, published
 from browser.build._reuse import cached
 from browser.build.documentation import write_docs
 from browser.build.levels import write_levels
@@ -26,7 +26,7 @@ from browser.build.pages import write_assets, write_data, write_html
 from browser.build.python_packs import write_python
 from browser.build.steps import write_recordings
 from docs.generate.pages import licences as docs_licences
-from homework.grading.isolated_run import ASSIGNMENTS, starter_file
+from homework.grading.isolated_run import starter_file
 from homework.instructor.handout import contains_answer
 
 INTO = TOP / "site"
@@ -69,7 +69,7 @@ def licences(into: Path) -> None:
 
 def check_assignments() -> None:
     """Raise BuildError if an assignment has an answer in it, which every student would start with."""
-    for name in ASSIGNMENTS:
+    for name in published.assignments():
         if contains_answer(name):
             raise BuildError(
                 f"{starter_file(name)} has an answer in it, and the site would publish it. "

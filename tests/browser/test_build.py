@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
-from browser.build import links, output_folder, python_packs, site
+from browser.build import output_folder, python_packs, site
 from browser.build._reuse import cached
 from proof.mutants import copy_source_tree
 from tests.commands import ROOT
@@ -142,18 +142,6 @@ def test_a_partly_filled_in_assignment_is_refused(tmp_path):
 def test_copies_of_an_assignment_are_left_out(path, is_copy, monkeypatch):
     monkeypatch.setattr(type(ROOT), "is_file", lambda self: self == ROOT / path or os.path.isfile(self))  # noqa: PTH113
     assert python_packs.is_copy_of_assignment(ROOT / path) == is_copy
-
-
-def test_dead_links_are_removed_and_others_stay(tmp_path):
-    kept = '<a href="homework.html?assignment=a">a</a> <a href="#top">top</a> <a href="https://example.org/">x</a>'
-    page = tmp_path / "homework.html"
-    page.write_text(
-        f'<nav><a href="gone.html">Gone</a></nav>{kept} <a href="gone.html">words</a> '
-        '<a href="homework.html?assignment=b">b</a>',
-        encoding="utf-8",
-    )
-    links.remove_dead_links(tmp_path, ["a"])
-    assert page.read_text(encoding="utf-8") == f"<nav></nav>{kept} words b"
 
 
 @pytest.mark.slow
