@@ -18,7 +18,6 @@ _TOGETHER = {
     "workers": ("tests/app/worker/",),
     "pods": ("tests/app/demo/test_pods",),
     "demos on real servers": (
-        "tests/app/demo/test_by_hand.py",
         "tests/app/demo/test_default_runs.py",
         "tests/app/demo/test_interruption.py",
         "tests/app/demo/test_narration.py",
@@ -51,7 +50,6 @@ _FAST_TOGETHER = {
         "tests/app/worker/",
         "tests/app/zookeeper/test_link.py",
         "tests/app/zookeeper/test_client.py",
-        "tests/app/demo/test_by_hand.py",
         "tests/app/demo/test_lecture_note_functions.py",
         "tests/app/demo/test_options.py",
         "tests/app/demo/test_show_znode.py",

@@ -1,4 +1,4 @@
-"""This module implements ``demo_hard_quorum.py --watch``, which runs a register on the live workers.
+"""This module implements ``python3 -m app.demo hard --watch``, a register on the live workers.
 
 The class can delete pods while the workload runs. Replica i is served by the worker that holds
 ``/hosts/<i>`` in the running cluster. No worker is invited or notified, and a pod that replaces a deleted

@@ -28,14 +28,11 @@ def address(command: str) -> str | None:
     if words[0] == "homework":
         name = [*words[1:], "eventual"][0]
         return f"homework.html?assignment={name}" if name in ASSIGNMENTS else None
-    scripts = {script: name for name, script in DEMOS.items()}
-    is_tour = words[0] == "tour" or any(word.startswith("--") for word in words)
-    if words[0] in ("demo", "tour"):
-        words = words[1:]
-    elif words[0] not in scripts:
+    command, *words = words
+    if command not in ("demo", "tour", "app.demo"):
         return None
-    name = scripts.get(words[0], words[0]) if words else "hard"
-    if name in DEMOS and not is_tour:  # the page runs the tours, and not the standalone scripts
+    name = words[0] if words else "hard"
+    if name in DEMOS and command == "demo":  # the page runs the tours, and not the standalone scripts
         return None
     return _played(name, words[1:]) if name in {**all_demos(), **DEMOS} else None
 
@@ -49,6 +46,6 @@ def _played(name: str, words: list[str]) -> str | None:
             query[option] = "on"
         elif option in (*_VALUES, *_SECONDS):
             query[option] = next(rest, "")
-        elif option not in ("simulated", "tour"):
+        elif option != "simulated":
             return None
     return f"index.html?{urlencode(query)}"

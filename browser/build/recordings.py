@@ -13,7 +13,7 @@ from app.trace.format import Trace
 from app.trace.reader import load_trace
 from browser.build.locations import TOP
 from browser.build.output_folder import BuildError
-from lab.course_modules import DEMOS, scripts
+from lab.course_modules import TOURS, scripts
 from proof.mutants import apply, copy_source_tree
 
 _SEED = 7  # the default of the page that runs a demo, so that a student can repeat the recorded run
@@ -44,7 +44,7 @@ def record_demo(name: str) -> Recording:
     Raises:
         BuildError: The demo does not run on simulated servers.
     """
-    return _record(TOP / DEMOS[name] if name in DEMOS else scripts()[name], TOP)
+    return _record(TOP / TOURS[name] if name in TOURS else scripts()[name], TOP)
 
 
 def record_exercise(name: str) -> tuple[Recording, Recording]:

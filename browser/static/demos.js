@@ -38,9 +38,10 @@ function onVerdict() {
   const lastVersion = new URLSearchParams(location.search).get("protocol") === "notes" ? "Naive version" : "Correct version";
   for (const [id, version] of [["notes", "Naive version"], ["verdict", lastVersion]]) {
     const line = document.getElementById(id);
-    const outcome = /^(?:NOTES|VERDICT) (held|violated)?/.exec(line.textContent);
+    const outcome = /^(?:NAIVE|VERDICT) (held|violated, as expected|violated)?/.exec(line.textContent);
     const [style, label] = {
       held: ["good", `✓ ${version}: no violation found`],
+      "violated, as expected": ["good", `✓ ${version}: the checker found the expected violation`],
       violated: ["bad", `✗ ${version}: the checker found a violation`],
     }[outcome?.[1]] ?? ["warn", outcome ? `? ${version}: inconclusive` : "The run did not finish"];
     line.className = line.textContent ? `callout ${style}` : "";

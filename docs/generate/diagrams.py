@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import sync_playwright
 
-from lab.course_modules import DEMOS, TOP
+from lab.course_modules import TOP
 from proof.common.chromium import REMEDY, find_chromium, launch
 
 FOLDER = TOP / "docs" / "diagrams"
@@ -35,7 +35,17 @@ def main() -> int:
     ):
         for name, (demo, is_cropped) in DIAGRAMS.items():
             replay = Path(folder, f"{name}.html")
-            command = [sys.executable, DEMOS[demo], "--simulated", "--seed", _SEED, "--operations", "4"]
+            command = [
+                sys.executable,
+                "-m",
+                "app.demo",
+                demo,
+                "--simulated",
+                "--seed",
+                _SEED,
+                "--operations",
+                "4",
+            ]
             subprocess.run(
                 [*command, "--timeline", replay], cwd=TOP, capture_output=True, timeout=_TIMEOUT_S, check=True
             )

@@ -2,7 +2,7 @@
 
 A page marks a sample with a comment on the line before its ``text`` block::
 
-    <!-- output: python -m lab demo hard --simulated --seed 5 | tail -n 2 -->
+    <!-- output: python -m lab tour hard --simulated --seed 5 | tail -n 2 -->
 
 A ``text`` block that directly follows a simulated demo script in an ``sh`` block needs no comment. Run this
 module as ``python -m docs.generate.outputs [PAGE...]``; ``make expected`` includes it.

@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 from typing import NoReturn
 from unittest import mock
 
+from app.demo.__main__ import tour
 from lab.__main__ import COMMANDS
-from lab.demos import DEMOS
 
 
 class _ParserReachedError(Exception):
@@ -72,9 +72,8 @@ def module_parser(module: str, arguments: Sequence[str] = ()) -> tuple[argparse.
 
 
 def demo_parser(name: str) -> argparse.ArgumentParser:
-    """Return the parser of the demo "easy", "medium" or "hard"."""
-    script = importlib.import_module(DEMOS[name].removesuffix(".py"))
-    return _first_parser(script.DEMO.options, [])[0]
+    """Return the parser of the tour "easy", "medium" or "hard"."""
+    return _first_parser(tour(name).options, [])[0]
 
 
 def command_names() -> list[str]:

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from app.viewer.__main__ import main as write_page
-from lab.course_modules import DEMOS, TOP
+from lab.course_modules import TOP
 from proof.common.chromium import find_chromium, launch
 
 if TYPE_CHECKING:
@@ -87,7 +87,7 @@ class _Run:
 
 def _record(folder: Path, operations: int) -> _Run:
     history, trace = folder / f"history-{operations}.jsonl", folder / f"trace-{operations}.jsonl"
-    command = [sys.executable, DEMOS["hard"], "--simulated", "--seed", "7", "--protocol", "full"]
+    command = [sys.executable, "-m", "app.demo", "hard", "--simulated", "--seed", "7", "--protocol", "full"]
     command += ["--operations", str(operations), "--history", str(history), "--trace", str(trace)]
     subprocess.run(command, cwd=TOP, capture_output=True, timeout=_RUN_TIMEOUT_S, check=True)
     return _Run(history, trace, trace.read_bytes().count(b"\n") - 2)

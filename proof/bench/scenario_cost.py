@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from statistics import median
 
-from lab.course_modules import DEMOS, TOP
+from lab.course_modules import TOP
 from lab.scenarios import Game
 from proof.bench.sampling import Effort, Measured, ScenarioCost
 
@@ -58,7 +58,7 @@ def _demo_s(seed: int) -> float:
         usage = resource.getrusage(resource.RUSAGE_CHILDREN)
         return usage.ru_utime + usage.ru_stime
 
-    command = [sys.executable, DEMOS["hard"], "--simulated", "--seed", str(seed)]
+    command = [sys.executable, "-m", "app.demo", "hard", "--simulated", "--seed", str(seed)]
     before_s = children_s()
     try:
         subprocess.run(command, cwd=TOP, capture_output=True, timeout=_TIMEOUT_S, check=True)

@@ -19,7 +19,7 @@ from pathlib import Path
 from subprocess import DEVNULL
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
-from lab.course_modules import DEMOS, TOP
+from lab.course_modules import TOP, TOURS
 from proof.bench.paired_ratio import paired_ratio
 from proof.bench.sampling import TRACE_OFF_TARGET, TRACE_ON_TARGET, Effort, Measured, TraceCost, median_ms
 
@@ -51,12 +51,12 @@ def recording(hosts: str, effort: Effort) -> Measured:
         is_cached = not sys.dont_write_bytecode and os.access(TOP, os.W_OK)
         caching = {} if is_cached else {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": folder}
         environ = {**os.environ, **REPRODUCIBLE_ENVIRONMENT, **caching}
-        _processor_s(environ, [["off", str(TOP / DEMOS["easy"]), "--operations", "1"]])
-        return [_cost(name, effort, environ, Path(folder, "trace.jsonl")) for name in DEMOS]
+        _processor_s(environ, [["off", str(TOP / TOURS["easy"]), "--operations", "1"]])
+        return [_cost(name, effort, environ, Path(folder, "trace.jsonl")) for name in TOURS]
 
 
 def _cost(name: str, effort: Effort, environ: dict[str, str], trace_file: Path) -> TraceCost:
-    script = str(TOP / DEMOS[name])
+    script = str(TOP / TOURS[name])
     samples = [["baseline", script], ["off", script], ["on", script, "--trace", str(trace_file)]]
     rounds = [_processor_s(environ, samples) for _ in range(effort.times(_ROUNDS))]
     baseline, off, on = zip(*rounds, strict=True)

@@ -56,7 +56,7 @@ class TestALiveDemo:
 
     def test_labels_both_versions(self, demo, tab, axe):
         assert result(tab).startswith("VERDICT held")
-        assert tab.locator("#notes.bad, #verdict.good").count() == 2
+        assert tab.locator("#notes.good, #verdict.good").count() == 2
         if demo == "hard":  # the pages of the other demos have the same elements
             assert accessibility_faults(tab, axe) == []
 
@@ -67,7 +67,7 @@ def test_demo_can_be_stepped_through_by_keyboard(tab, site):
         tab.locator(f"#enter:visible, {VERDICT}").first.wait_for()
         tab.keyboard.press("Enter")
     assert "Predict: " in text(tab)
-    assert "NOTES" not in text(tab)
+    assert "NAIVE" not in text(tab)
 
 
 def test_assignment_can_be_graded_solved_and_saved(tab, site, tmp_path):

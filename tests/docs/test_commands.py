@@ -74,13 +74,15 @@ def check_options(parsers, arguments, is_complete):
 def check_command(line, is_complete):
     first, *arguments = python_arguments(line) or [""]
     if first in SCRIPTS:
-        check_options([demo_parser(SCRIPTS[first])], arguments, is_complete)
+        assert arguments[:1] in ([], ["--help"]) or (SCRIPTS[first], arguments[0]) == ("easy", "--live")
     if first != "-m" or is_placeholder(arguments[0]):
         return
     module, *arguments = arguments
     if module == "dask" and not importlib.util.find_spec(module):
         pytest.skip("needs distributed, of requirements-dev.txt")
     assert importlib.util.find_spec(module), f"there is no module {module}"
+    if module == "app.demo" and arguments and arguments[0] in DEMOS:
+        check_options([demo_parser(arguments[0])], arguments[1:], is_complete)
     if module not in WITH_PARSER:
         return
     parser, rest = module_parser(module, arguments)
@@ -88,6 +90,9 @@ def check_command(line, is_complete):
         assert not rest or rest[0].startswith("-") or is_placeholder(rest[0]), f"unknown command {rest[0]}"
     if arguments[:1] in (["demo"], ["tour"]):
         names = [*takewhile(lambda word: not word.startswith("-"), rest)]
+        if arguments[0] == "demo" and {*names} <= {*DEMOS}:
+            check_options([parser], rest[len(names) :], is_complete)
+            return
         demo = next((name for name in names if name in DEMOS), "hard")
         check_options([parser, demo_parser(demo)], rest[len(names) :], is_complete)
     else:
@@ -126,10 +131,12 @@ def demo_arguments(line):
     ):
         return ()
     match python_arguments(line):
-        case ["-m", "lab", "demo" | "tour", name, *options] if name in (*DEMOS, "cache"):
+        case ["-m", "lab", "tour", name, *options] if name in (*DEMOS, "cache"):
             return ("tour", name, *options)
-        case [script, *options] if script in SCRIPTS:
-            return ("tour", SCRIPTS[script], *options)
+        case ["-m", "lab", "demo", "cache", *options]:
+            return ("tour", "cache", *options)
+        case ["-m", "app.demo", name, *options] if name in DEMOS:
+            return ("tour", name, *options)
     return ()
 
 
@@ -159,7 +166,7 @@ SAMPLED = {
 @pytest.mark.parametrize("command", sorted(DEMO_COMMANDS))
 def test_a_documented_demo_runs_to_its_verdict(command, tmp_path):
     last_line = outputs._run(command).splitlines()[-1] if command in SAMPLED else typed(command, {}, tmp_path)
-    assert last_line.startswith(("VERDICT ", "NOTES ", "{"))
+    assert last_line.startswith(("VERDICT ", "NAIVE ", "{"))
 
 
 @pytest.mark.slow

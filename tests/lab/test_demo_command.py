@@ -1,16 +1,19 @@
 """These tests check which demos `python -m lab demo` runs, with which options, and its exit status."""
 
 import os
+import shutil
 import signal
 
 import pytest
 
 from lab import __main__ as command_line, demos as playing
 from lab.course_modules import EXAMPLES
+from lab.interrupts import Interrupts
 from lab.zookeeper import backends
 from lab.zookeeper.ensemble import UnavailableError
 from tests.commands import ROOT, python
 
+HARD = str(ROOT / "demo_hard_quorum.py")
 SCRIPT = """
 import sys
 from types import SimpleNamespace
@@ -30,8 +33,17 @@ def log(monkeypatch, tmp_path):
         (tmp_path / f"{name}.py").write_text(SCRIPT.format(log=str(log), name=name, status=status))
     demos = {name: str(tmp_path / f"{name}.py") for name in ("easy", "medium", "hard")}
     monkeypatch.setattr(playing, "DEMOS", demos)
-    monkeypatch.setenv("ZK_HOSTS", "nowhere:1")
+    monkeypatch.setenv("ZK_HOSTS", "127.0.0.1:1")
     return log
+
+
+@pytest.fixture
+def commands(monkeypatch):
+    """Return a list that receives the arguments of each Python that would start. Each ends with status 1."""
+    started = []
+    monkeypatch.setattr(Interrupts, "run", lambda _, command, variables: started.append(command[1:]) or 1)
+    monkeypatch.setenv("ZK_HOSTS", "127.0.0.1:1")
+    return started
 
 
 def test_all_run_in_order_and_the_worst_status_counts(log):
@@ -39,12 +51,12 @@ def test_all_run_in_order_and_the_worst_status_counts(log):
     assert log.read_text() == "easy []\nmedium []\nhard []\n"
 
 
-def test_named_demos_are_announced_and_get_the_options(log, capfd):
-    assert command_line.main(["demo", "hard", "easy", "--seed", "3", "--json"]) == 4
-    announced = [line for line in capfd.readouterr().err.splitlines() if line.startswith("lab: demo ")]
-    assert [line.split(":")[1] for line in announced] == [" demo hard", " demo easy"]
+def test_named_tours_are_announced_and_get_the_options(commands, capfd):
+    command_line.main(["tour", "hard", "easy", "--seed", "3", "--json"])
+    announced = [line for line in capfd.readouterr().err.splitlines() if line.startswith("lab: tour ")]
+    assert [line.split(":")[1] for line in announced] == [" tour hard", " tour easy"]
     assert playing.CLAIMS["hard"] in announced[0]
-    assert log.read_text() == "hard ['--seed', '3', '--json']\neasy ['--seed', '3', '--json']\n"
+    assert commands == [["-P", "-m", "app.demo", name, "--seed", "3", "--json"] for name in ("hard", "easy")]
 
 
 def test_the_summary_has_one_verdict_for_each_demo(log, capfd):
@@ -67,7 +79,7 @@ def test_the_summary_allows_for_a_crash_of_a_script(log, capfd):
     assert "hard   VIOLATED or crashed" in capfd.readouterr().err
 
 
-def test_the_summary_of_the_tours_names_the_violated_claim(log, capfd):
+def test_the_summary_of_the_tours_names_the_violated_claim(commands, capfd):
     command_line.main(["tour"])
 
     assert f"medium VIOLATED {playing.CLAIMS['medium']}" in capfd.readouterr().err
@@ -89,7 +101,7 @@ def test_every_line_fits_a_projector(log, monkeypatch, capfd):
 def test_user_demo_is_found_by_its_name(log, monkeypatch, capfd):
     assert command_line.main(["demo", "cache", "--simulated", "--seed", "3"]) == 0
     output = capfd.readouterr().out
-    assert "NOTES violated: bob read" in output
+    assert "NAIVE violated, as expected: bob read" in output
     assert "VERDICT held: " in output
     (log.parent / "demo_mine.py").write_text(SCRIPT.format(log=str(log), name="mine", status=0))
     monkeypatch.chdir(log.parent)
@@ -118,16 +130,23 @@ UNKNOWN = "unrecognized arguments: --bogus (--help lists the options)"
 @pytest.mark.parametrize(
     ("given", "said"),
     [
-        (["hard", "--bogus"], f"demo_hard_quorum.py: {UNKNOWN}"),
-        (["cache", "--bogus"], f"demo_cache.py: {UNKNOWN}"),
-        (["--step", "hard"], 'make demo OPTIONS="hard"'),
+        ("tour hard --bogus", f"tour hard: {UNKNOWN}"),
+        ("demo cache --bogus", f"demo_cache.py: {UNKNOWN}"),
+        ("demo --step hard", 'make demo OPTIONS="hard"'),
+        ("demo hard --step", 'does not take --step: for a tour, run make tour OPTIONS="hard"'),
+        ("demo hard --seed 5", "add --simulated"),
+        ("demo easy --live chunk_size=1", "needs running workers"),
+        ("demo hard hard", "named twice"),
+        ("tour easy hard --history h.jsonl", "overwrite the file of --history"),
+        ("tour --trace=t.jsonl", "overwrite the file of --trace"),
+        ("tour causal hard --timeline t.html", "overwrite the file of --timeline"),
     ],
 )
 def test_no_server_starts_for_options_that_a_demo_refuses(given, said, monkeypatch, capfd):
     monkeypatch.delenv("ZK_HOSTS", raising=False)
     monkeypatch.setattr(backends, "BACKENDS", {})  # any attempt to start servers would fail
     with pytest.raises(SystemExit) as ended:
-        command_line.main(["demo", *given])
+        command_line.main(given.split())
     assert ended.value.code == 2
     complaint = capfd.readouterr().err
     assert said in complaint
@@ -146,27 +165,45 @@ def test_crashing_demo_has_no_verdict(fault, tmp_path):
     assert "lost" in result.stderr.splitlines()[-1]
 
 
-def test_simulated_is_passed_on_and_starts_no_servers(log, monkeypatch):
+def test_simulated_runs_the_script_itself_with_the_seed(commands, monkeypatch):
     monkeypatch.delenv("ZK_HOSTS")
     monkeypatch.setattr(backends, "BACKENDS", {})
-    assert command_line.main(["demo", "hard", "--simulated", "--seed", "3"]) == 0
-    assert log.read_text() == "hard ['--seed', '3', '--simulated']\n"
+    command_line.main(["demo", "hard", "--simulated", "--seed", "3"])
+    assert commands == [["-P", "-m", "lab", "run", "--simulated", "--seed", "3", "--", HARD]]
 
 
-def test_tour_gives_each_script_an_option(log):
-    assert command_line.main(["tour"]) == 1
-    assert log.read_text() == "easy ['--tour']\nmedium ['--tour']\nhard ['--tour']\n"
+def test_simulated_refuses_the_options_of_real_servers(commands):
+    assert (command_line.main(["tour", "--simulated", "--servers", "1"]), commands) == (2, [])
 
 
-@pytest.mark.parametrize(("command", "options"), [("demo", []), ("tour", ["--simulated"])])
-def test_without_real_servers_only_the_tour_gets_an_option(command, options, log, monkeypatch):
+def test_a_copy_of_a_script_runs_as_a_script(commands, monkeypatch, tmp_path):
+    copy = shutil.copy(HARD, tmp_path / "demo_mine.py")
+    monkeypatch.chdir(tmp_path)
+    command_line.main(["demo", "mine", "--simulated"])
+    assert commands == [["-P", "-m", "lab", "run", "--simulated", "--", str(copy)]]
+
+
+def test_the_help_of_a_script_starts_no_servers(commands, monkeypatch):
+    monkeypatch.delenv("ZK_HOSTS")
+    monkeypatch.setattr(backends, "BACKENDS", {})
+    command_line.main(["demo", "hard", "--help"])
+    assert commands == [[HARD, "--help"]]
+
+
+def test_the_easy_script_gets_its_option(log):
+    command_line.main(["demo", "easy", "--live", "chunk_size=1"])
+    assert log.read_text() == "easy ['--live', 'chunk_size=1']\n"
+
+
+@pytest.mark.parametrize("command", ["demo", "tour"])
+def test_without_real_servers_the_servers_are_simulated(command, commands, monkeypatch):
     def unavailable(*_):
         raise UnavailableError("no engine")
 
     monkeypatch.delenv("ZK_HOSTS")
     monkeypatch.setattr(backends, "BACKENDS", {"docker": unavailable, "java": unavailable})
-    assert command_line.main([command, "hard"]) == 0
-    assert log.read_text() == f"hard {options}\n"
+    command_line.main([command, "hard"])
+    assert "--simulated" in commands[0]
 
 
 def test_missing_requested_backend_does_not_fall_back_to_simulation(log, monkeypatch):

@@ -12,11 +12,11 @@ value.
 A znode is a small data item in ZooKeeper. Each replica keeps a local copy of the znode's value, and
 ZooKeeper notifies the replica when that value changes. The protocol has these steps:
 
-    master_push_update    1. Read the configuration, together with the znode's version.
+    a publisher           1. Read the configuration, together with the znode's version.
                           2. Merge the change into that configuration.
                           3. Write the result, on the condition that the znode still has that version.
                           4. If another publisher has written in between, go back to step 1.
-    watch_global_config   1. ZooKeeper calls each replica with the znode's new data, some time later.
+    a replica             1. ZooKeeper calls each replica with the znode's new data, some time later.
                           2. The replica parses the data, and ignores it if it is invalid.
                           3. The replica updates its local copy. Reading that copy sends no request.
 
@@ -34,93 +34,35 @@ history after an act and at the end of the run. The acts are:
 
 Usage:
 
-    python3 demo_easy_eventual.py --tour [--step] [--acts 2,3,5] [--protocol both|full|naive] [--help]
-    python3 demo_easy_eventual.py --live chunk_size=2048
+    python3 -m app.demo easy [--step] [--acts 2,3,5] [--protocol both|full|naive] [--help]
+    python3 -m app.demo easy --live chunk_size=2048
 
 The second command publishes to the running workers and shows the lag of each.
 
-Act 4 calls the two functions below. The other acts and the workers use ``publish`` and ``ConfigReplica`` in
-app/consistency/eventual.py, which take the same steps. ``ConfigReplica`` also ignores data that is older than
-its copy. Read that file next. To break the protocol, remove ``version=`` from ``_write`` in that file.
+The acts and the workers use ``publish`` and ``ConfigReplica`` in app/consistency/eventual.py. A replica also
+ignores data that is older than its copy. Read that file next. To break the protocol, remove ``version=`` from
+``_write`` in that file.
 
 References: van Steen & Tanenbaum, ch. 7.2; Terry et al., PDIS 1994; Shapiro et al., SSS 2011.
 """
 
-import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from app.checker.demo_checks import judge_copies
-from app.consistency.eventual import INITIAL, Copy, DataWatch, Publication, merged, parse, publish
+from app.consistency.eventual import publish
 from app.consistency.naive_protocols import BlindPublisher, overwrite
-from app.demo import by_hand
 from app.demo.demo_run import Demo, exit_process, run_demo
 from app.demo.eventual_replicas import ConfigReplicas
+from app.demo.options import WORKLOAD_OPTIONS, Options, runs_last_act
 from app.demo.stage import Stage
 from app.errors import Malformed
 from app.zookeeper import paths
-
-log = logging.getLogger(__name__)
 
 REPLICAS = 5
 _NEW_CHUNK_SIZE = 2048
 # Act 6 writes this code into the configuration znode. Nothing executes it.
 MALICIOUS_CODE = b"__import__('os').system('touch /tmp/pwned')"
-
-# --- The variable and functions that the course's notes name ----------------------------------------------
-
-global_app_config: dict[str, Any] = dict(INITIAL)
-
-
-def watch_global_config(data: bytes | None, stat: Any, event: Any = None, *, client: Any = None) -> None:
-    """Update ``global_app_config`` from the znode's data. Pass this function to a kazoo ``DataWatch``.
-
-    The listing in the notes calls ``eval`` on the data. This function parses it as JSON and validates it. If
-    the data is invalid, the last valid configuration is kept.
-
-    Args:
-        data: The znode's data, or None if the znode has no data or does not exist.
-        stat: The znode's metadata, or None if the znode does not exist.
-        event: The watch event. Ignored.
-        client: Ignored. The tours add this keyword to all functions that the notes name.
-    """
-    del event, client
-    if data is None and stat is not None:  # a znode without data means the same as an empty one
-        data = b""
-    try:
-        configuration = parse(data) if data is not None else {}  # JSON is only data, so no code runs
-    except Malformed as error:
-        log.warning("the last good configuration is kept: %s", error)
-    else:
-        global_app_config.update(configuration)
-
-
-def master_push_update(*, client: Any = None) -> Copy:
-    """Publish ``chunk_size=2048`` to every pod.
-
-    Args:
-        client: A kazoo client. By default, the function connects to ``ZK_HOSTS``.
-
-    Returns:
-        The configuration that was written, with the zxid (ZooKeeper transaction id) of the write.
-
-    Raises:
-        Refused: The update was not published.
-        InDoubt: It is unknown whether the update was published.
-    """
-    change = {"chunk_size": _NEW_CHUNK_SIZE}
-    with by_hand.session(client) as session:
-        publication = Publication(session, change)  # its requests raise an error after five seconds
-        while True:
-            current = publication.read()  # 1. the configuration, and the znode's version
-            updated = merged(current, change)  # 2. all other keys keep their values
-            written = publication.set_if_unchanged(updated)  # 3. only if the znode still has that version
-            if written is not None:
-                return written  # the publisher waits for no replica
-            # 4. Another publisher came first. Read again, so that its change is kept.
-
-
-# --- The acts ---------------------------------------------------------------------------------------------
 
 
 def opening(stage: Stage) -> ConfigReplicas:
@@ -158,6 +100,12 @@ def play(copies: ConfigReplicas, protocol: str) -> None:
     """
     copies.stage.perform_acts(_acts(protocol), copies)
     copies.read()  # record the replicas' final values for the checker
+
+
+def count_acts(options: Options, protocol: str) -> int:
+    """Return how many acts :func:`play` has for one version of the protocol."""
+    del options
+    return len(_acts(protocol))
 
 
 def _acts(protocol: str) -> list[Callable[[ConfigReplicas], None]]:
@@ -241,11 +189,9 @@ def replicas_lag_behind_an_update(copies: ConfigReplicas) -> None:
     stage = copies.stage
     story = stage.story
     story.act("An update takes time to reach each replica", "update")
-    DataWatch(stage.client, paths.CONFIG, watch_global_config)
 
-    def push(change: Mapping[str, object]) -> int:
-        del change  # master_push_update always publishes the same change
-        return master_push_update(client=stage.client).mzxid
+    def push(change: Mapping[str, Any]) -> int:
+        return publish(stage.client, change).mzxid
 
     stopwatch = stage.timed()
     zxid = copies.write("master", "chunk_size", _NEW_CHUNK_SIZE, push)
@@ -257,14 +203,6 @@ def replicas_lag_behind_an_update(copies: ConfigReplicas) -> None:
     )
     story.say(f"ZooKeeper gives every write an increasing number, the zxid. This write has zxid {zxid:#x}.")
     story.table(("replica", "zxid of its copy", "updated after"), copies.lags(stopwatch))
-
-    stage.require(
-        lambda: global_app_config["chunk_size"] == _NEW_CHUNK_SIZE, "watch_global_config has the update"
-    )
-    story.say(
-        "The tour also watches the znode, with its callback function watch_global_config. "
-        f"That function has changed the tour's variable global_app_config to {global_app_config}."
-    )
     story.look_with(f"{stage.chroot}/nodes/{stage.present[0].name}")
 
 
@@ -349,9 +287,15 @@ def publishers_run_under_faults(copies: ConfigReplicas) -> None:
     )
 
 
+def unused_options(options: Options) -> list[str]:
+    """Return the options that have no effect on a run with these ``options``."""
+    has_workload = "full" in options.shows and runs_last_act(options, count_acts)
+    return ["--ack-timeout-s", *([] if has_workload else WORKLOAD_OPTIONS)]
+
+
 DEMO = Demo(
     name="easy",
-    program="demo_easy_eventual.py",
+    program="tour easy",
     claim="Show eventual consistency: five replicas keep copies of one configuration up to date.",
     guarantee="eventual convergence, monotonic reads, no lost update",
     opening=opening,
@@ -360,15 +304,10 @@ DEMO = Demo(
     world="eventual",
     live=True,
     pods=lambda options: (REPLICAS, 2),  # with --participants pods: how many take part, and must stay alive
-    count_acts=lambda options, protocol: len(_acts(protocol)),
-    course_functions=(master_push_update, watch_global_config),
+    count_acts=count_acts,
+    unused_options=unused_options,
 )
 
 
-def main(argv: Sequence[str] | None = None) -> int:
-    """Run the demo with the given command-line arguments, and return the exit status."""
-    return run_demo(DEMO, argv)
-
-
-if __name__ == "__main__":
-    exit_process(main())
+if __name__ == "__main__":  # the grader and the course site run this file
+    exit_process(run_demo(DEMO, None))

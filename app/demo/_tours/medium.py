@@ -36,7 +36,7 @@ history after an act and at the end of the run. The acts are:
 
 Usage:
 
-    python3 demo_medium_primary_backup.py --tour [--step] [--acts 2,3] [--protocol both|full|naive] [--help]
+    python3 -m app.demo medium [--step] [--acts 2,3] [--protocol both|full|naive] [--help]
 
 The methods in the list of steps are in app/consistency/primary_backup.py. Read that file next. To break the
 protocol, apply one of the two patches for it in docs/guides/exercises.md.
@@ -46,67 +46,15 @@ Cowling 2012.
 """
 
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
-from typing import Any
 
 from app.checker.demo_checks import judge_payloads
-from app.consistency.engine.transactions import job_id_for
-from app.demo import by_hand
 from app.demo.demo_run import Demo, exit_process, run_demo
+from app.demo.options import WORKLOAD_OPTIONS, Options, runs_last_act
 from app.demo.primary_backup_group import AnyPrimary, NaivePair, PrimaryBackupPair, under_load
 from app.demo.stage import CannotContinue, Stage
 from app.errors import Aborted, Fenced, IdConflict, Refused
-
-# --- The functions that the course's notes name -----------------------------------------------------------
-
-
-def master_synchronous_write(
-    payload_data: bytes | str, *, client: Any = None, request_id: str | None = None
-) -> dict[str, str]:
-    """Store a payload, and return only when both the primary and the backup have it on disk.
-
-    Args:
-        payload_data: The data to store. Text is encoded as UTF-8.
-        client: The primary to ask, or a kazoo client. By default, the function connects to ``ZK_HOSTS``.
-            Unless a primary is given, the call starts its own primary and backup.
-        request_id: Identifies the request, so that a retry is not stored twice. The default is a new UUID.
-
-    Returns:
-        ``{"status": "success", "job_id": <the transaction's id>}``.
-
-    Raises:
-        Refused: The payload was not stored.
-        InDoubt: The outcome is unknown. Call again with the same ``request_id`` to find it out.
-        TypeError: The payload is neither bytes nor text. Nothing was created.
-    """
-    payload = by_hand.payload_bytes(payload_data)
-    job_id = job_id_for(request_id or str(uuid.uuid4()))
-    with by_hand.primary(client) as primary:
-        # The primary may be another process, so this call only sends it the request. The primary then
-        #   saves the payload to its disk (step 1), and publishes it as /jobs/<id> (step 2),
-        #   waits until the backup has saved and acknowledged it (steps 3 to 5),
-        #   and records "committed", or "aborted" after a timeout (step 6). An abort raises Refused.
-        primary.submit(job_id, payload)
-    return {"status": "success", "job_id": job_id}
-
-
-def backup_replication_listener(children: list[str], *, client: Any = None) -> None:
-    """Copy new transactions to the backup's disk, and then acknowledge them. Call it when ``/jobs`` changes.
-
-    Args:
-        children: The children of ``/jobs``, which are the transaction ids.
-        client: The backup, or a kazoo client. By default, the function connects to ``ZK_HOSTS``. Unless a
-            backup is given, the call does nothing if a running cluster handles the replication.
-    """
-    with by_hand.backup(client) as backup:
-        if backup is not None:
-            # For each new transaction that is not aborted, the backup reads the payload and saves it to its
-            # disk (step 3). It creates the ACK only afterwards (step 4), so an ACK means a second copy.
-            backup.replicate(children)
-
-
-# --- The acts ---------------------------------------------------------------------------------------------
 
 
 def opening(stage: Stage) -> PrimaryBackupPair:
@@ -152,6 +100,12 @@ def play(pair: PrimaryBackupPair, protocol: str) -> None:
         raise CannotContinue(f"a write that should succeed was aborted: the primary got {cause}") from error
     if protocol == "full":
         pair.stage.perform(PrimaryBackupPair.audit, pair)  # it reads both disks for the checker
+
+
+def count_acts(options: Options, protocol: str) -> int:
+    """Return how many acts :func:`play` has for one version of the protocol."""
+    del options
+    return len(_acts(protocol))
 
 
 def _acts(protocol: str) -> list[Callable[[PrimaryBackupPair], None]]:
@@ -222,7 +176,6 @@ def recorded_abort_is_final(pair: PrimaryBackupPair) -> None:
 
     backup_node.restart()
     pair.ready()
-    pair.listen(backup_node, backup_replication_listener)
     story.say(f"{backup_node.name} restarts. It finds the request in ZooKeeper, together with this decision:")
     story.say(f"  {pair.decision(job_id)}")
 
@@ -237,17 +190,11 @@ def successful_write_step_by_step(pair: PrimaryBackupPair) -> None:
     story.act("A successful write, step by step", "stored", question="acknowledged")
 
     pair.ready()
-    primary = pair.leading()
     job_id, payload = pair.request()
-
-    def write() -> dict[str, str]:
-        # A request id that is a UUID is used as the job id unchanged.
-        return master_synchronous_write(payload, client=primary, request_id=job_id)
-
     stopwatch = stage.timed()
-    response = pair.record("user", job_id, payload, write)  # calls write() and records the operation
+    pair.submit("user", job_id, payload)
     pair.show_steps(job_id, stopwatch, answered=stopwatch.ms())
-    story.say(f"The response is {response}.")
+    story.say("The primary has reported success, and both disks have the data.")
 
 
 def repeated_request_is_stored_once(pair: PrimaryBackupPair) -> None:
@@ -349,9 +296,14 @@ def show_fencing(pair: PrimaryBackupPair, old_primary: AnyPrimary, job_id: str) 
         story.unexpected("The old primary is not fenced: its write is stored.")
 
 
+def unused_options(options: Options) -> list[str]:
+    """Return the options that have no effect on a run with these ``options``."""
+    return [] if "full" in options.shows and runs_last_act(options, count_acts) else [*WORKLOAD_OPTIONS]
+
+
 DEMO = Demo(
     name="medium",
-    program="demo_medium_primary_backup.py",
+    program="tour medium",
     claim="Show primary-backup replication: a write succeeds only when two disks have the data.",
     guarantee="durability of acknowledged writes, no aborted write stored, one copy of each request",
     opening=opening,
@@ -360,15 +312,10 @@ DEMO = Demo(
     world="pair",
     operations=60,
     pods=lambda options: (2, 2),  # with --participants pods: two pods take part, and both must stay alive
-    count_acts=lambda options, protocol: len(_acts(protocol)),
-    course_functions=(master_synchronous_write, backup_replication_listener),
+    count_acts=count_acts,
+    unused_options=unused_options,
 )
 
 
-def main(argv: Sequence[str] | None = None) -> int:
-    """Run the demo with the given command-line arguments, and return the exit status."""
-    return run_demo(DEMO, argv)
-
-
-if __name__ == "__main__":
-    exit_process(main())
+if __name__ == "__main__":  # the grader and the course site run this file
+    exit_process(run_demo(DEMO, None))

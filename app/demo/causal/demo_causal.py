@@ -28,7 +28,7 @@ from app.checker.history import Value
 from app.consistency.causal import REPLICAS, Behind, Guarantee, Replica
 from app.demo.causal._replica_group import WAIT_S, ReplicaGroup
 from app.demo.demo_run import Demo, exit_process, run_demo
-from app.demo.options import Options
+from app.demo.options import WORKLOAD_OPTIONS, Options, runs_last_act
 from app.demo.stage import Stage
 from app.demo.waiting import DEFAULT_TIMEOUT_S
 from app.demo.workload import summarize_outcomes
@@ -101,6 +101,10 @@ def _acts(options: Options, protocol: str) -> list[Callable[[ReplicaGroup], None
         acts += [conflicting_writes_converge, quorums_under_the_same_partition]
     # The random workload runs only for the version that gets the final verdict.
     return [*acts, workload] if protocol == options.shows[-1] else acts
+
+
+def _count_acts(options: Options, protocol: str) -> int:
+    return len(_acts(options, protocol))
 
 
 # --- One story for each session guarantee. Each runs in both versions. ------------------------------------
@@ -403,7 +407,11 @@ DEMO = Demo(
     judge=judge_causal_run,
     world="causal",
     pods=lambda options: (0, 0),
-    count_acts=lambda options, protocol: len(_acts(options, protocol)),
+    count_acts=_count_acts,
+    unused_options=lambda options: [
+        "--ack-timeout-s",
+        *([] if runs_last_act(options, _count_acts) else WORKLOAD_OPTIONS),
+    ],
 )
 
 if __name__ == "__main__":

@@ -5,7 +5,6 @@ As in the ``recovery`` workload, each seed runs one scenario, in rotation.
 
 from proof.simulation.harness import RunResult, RunSpec
 from proof.simulation.scenarios import (
-    course_functions,
     disks,
     failing_pair,
     restarts,
@@ -36,7 +35,6 @@ SCENARIOS = (
     disks.primary_without_upload,
     retention.old_results,
     retention.large_results,
-    course_functions.killed_waiting_call,
     startup.rolling_restart,
     restarts.late_reduced_value,
     restarts.late_read,

@@ -20,7 +20,7 @@ from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.zookeeper import client as zk, paths
 from lab.console import print_to_stderr
 from lab.workers import Workers
-from tests.app.demo.playing import SCRIPTS, FinishedDemo, demo_root_znodes, run_demo
+from tests.app.demo.playing import DEMOS, FinishedDemo, demo_root_znodes, run_demo
 from tests.app.worker.forked_workers import WORKER, ForkingDirectory
 from tests.commands import surroundings
 from tests.conftest import ROOT, laboratory, listening, until, visit
@@ -47,10 +47,11 @@ def simulate():
     with subprocess.Popen(command, cwd=ROOT, env=environ, stdin=pipe, stdout=pipe, text=True) as parent:
 
         def play(demo, *options):
+            program = ["app/demo/__main__.py", demo] if demo in DEMOS else [demo]
             with TemporaryDirectory(prefix="demos-test-") as folder:
                 own, began = Path(folder, "own"), time.monotonic()
                 own.mkdir()
-                print(json.dumps([folder, SCRIPTS.get(demo, demo), *options]), file=parent.stdin, flush=True)
+                print(json.dumps([folder, *program, *options]), file=parent.stdin, flush=True)
                 status = int(parent.stdout.readline())
                 out, err = (Path(folder, name).read_text(encoding="utf-8") for name in ("out", "err"))
                 return FinishedDemo(

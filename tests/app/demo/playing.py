@@ -46,7 +46,7 @@ QUESTION_LINES = 10
 
 _ACT = re.compile(r"Act \d+: ")
 # The beginnings of the lines that follow the last act.
-_ENDINGS = ("One run can miss", "The NOTES line", "NOTES ", "VERDICT ")
+_ENDINGS = ("One run can miss", "The NAIVE line", "NAIVE ", "VERDICT ")
 
 
 @dataclass(frozen=True)
@@ -76,7 +76,7 @@ class FinishedDemo:
     @property
     def notes(self):
         """The lines with the verdict on the naive version."""
-        return [line for line in self.lines if line.startswith("NOTES ")]
+        return [line for line in self.lines if line.startswith("NAIVE ")]
 
     @property
     def acts(self):
@@ -145,7 +145,7 @@ class RunningDemo:
         environment = surroundings("POD_NAME", "LOGLEVEL")
         self._began = time.monotonic()
         self.process = subprocess.Popen(
-            [sys.executable, str(ROOT / SCRIPTS[demo]), "--tour", *options],
+            [sys.executable, "-m", "app.demo", demo, *options],
             cwd=ROOT,
             env={**environment, **zookeeper, "TMPDIR": self.mark},
             stdin=subprocess.PIPE if talkative else subprocess.DEVNULL,

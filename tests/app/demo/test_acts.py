@@ -3,12 +3,11 @@
 import inspect
 import io
 import re
-from functools import partial
-from pathlib import Path
 from unittest.mock import MagicMock
 
 import pytest
 
+from app._project.protocols import PROTOCOLS
 from app.consistency import primary_backup
 from app.consistency.quorum import Quorum
 from app.demo._tours import hard, medium
@@ -16,7 +15,7 @@ from app.demo.console_output import Story
 from app.trace.reader import load_trace
 from app.viewer.replay.act_splitting import split_acts
 from lab import course_modules
-from tests.app.demo.editing import edited_tour, script_with_sizes, tour_source
+from tests.app.demo.editing import edited_tour, tour_source
 from tests.app.demo.playing import DEMOS, LAST_ACT, acts_in
 from tests.docs.pages import commands
 from tests.expected_output import EXPECTED
@@ -56,7 +55,7 @@ def test_every_act_of_the_lesson_plan_asks_a_question(line, simulate):
     demo, *options = line.split('"')[1].split()
     played = simulate(str(course_modules.scripts().get(demo, demo)), *options)
     assert played.held()
-    assert played.notes[0].startswith("NOTES violated")
+    assert played.notes[0].startswith("NAIVE violated")
     assert played.stdout.count("Predict: ") == len(played.acts) - 1 == len(options[-1].split(","))
 
 
@@ -94,54 +93,22 @@ def test_the_steps_of_primary_backup_name_existing_methods():
 # --- a student edits the quorum tour ------------------------------------------------------------------------
 
 
-@pytest.fixture
-def edit_tour(tmp_path):
-    """Return a function that writes the quorum tour with one text replaced, and returns the path."""
-    return partial(edited_tour, tmp_path, "hard")
-
-
-@pytest.mark.slow
-def test_edited_sizes_have_the_effect_of_the_options(tmp_path, simulate):
-    script = script_with_sizes(tmp_path, "7, 5, 3")
-    played = simulate(script, *SMALL_LOAD)
+def test_other_sizes_skip_the_scripted_acts(simulate):
+    played = simulate("hard", "--n", "7", "--w", "5", "--r", "3", *SMALL_LOAD)
     assert played.held()
-    output = played.stdout.replace(str(Path(script).resolve()), "demo_hard_quorum.py")  # it names its script
-    assert output == simulate("hard", "--n", "7", "--w", "5", "--r", "3", *SMALL_LOAD).stdout
     assert "W=5 of the N=7" in played.stdout
     assert "are skipped" in played.stdout
 
 
-def test_edited_sizes_that_do_not_overlap_need_weak(tmp_path, simulate):
-    played = simulate(script_with_sizes(tmp_path, "5, 2, 2"))
-    assert (played.status, "--weak" in played.stderr) == (2, True), str(played)
-
-
-def test_the_act_that_calls_the_edited_functions_is_skipped_with_the_usual_sizes(tmp_path, simulate):
-    played = simulate(script_with_sizes(tmp_path, "5, 4, 2"), "--w", "3", "--r", "3", "--acts", "3,4")
-    assert played.held()
-    assert "Act 3 is skipped" in played.stdout
-
-
-def test_a_bug_in_quorum_read_is_a_violation(edit_tour, simulate):
-    played = simulate(edit_tour("quorum.newest(answers.values())", "answers[1]"), "--acts", "3")
+def test_a_read_without_the_write_back_is_a_violation_in_act_3(tmp_path, simulate):
+    edit = "quorum.needs_write_back = lambda *_: False\nDEMO = "
+    played = simulate(edited_tour(tmp_path, "hard", "DEMO = ", edit), "--acts", "3")
     assert played.status == 1, str(played)
 
 
-def test_a_quorum_read_without_the_write_back_is_a_violation(edit_tour, simulate):
-    played = simulate(edit_tour("quorum.needs_write_back(answers, sizes)", "False"), "--acts", "3")
-    assert (played.status, "had already read" in played.verdict) == (1, True), str(played)
-
-
-@pytest.mark.parametrize(("result", "status"), [("newest.value.decode()", 0), ("None", 1), ("newest", 2)])
-def test_another_result_of_quorum_read_causes_no_traceback(result, status, edit_tour, simulate):
-    played = simulate(edit_tour("return newest.value", f"return {result}"), "--acts", "3")
-    assert (played.status, "Traceback" in played.stderr) == (status, False), str(played)
-
-
-@pytest.mark.parametrize("sizes", ["5, 5 / 2 + 1, 3", "5.0, 3, 3", "5, 3, None"])
-def test_edited_sizes_that_are_not_integers_are_refused(sizes, tmp_path, simulate):
-    played = simulate(script_with_sizes(tmp_path, sizes))
-    assert (played.status, "is not an integer" in played.stderr) == (2, True), str(played)
+@pytest.mark.parametrize("protocol", [each for each in PROTOCOLS.values() if each.script], ids=DEMOS)
+def test_the_first_line_of_a_tour_names_the_file_that_it_runs(protocol, simulate):
+    assert protocol.source in simulate(protocol.demo, "--acts", "3").lines[0]
 
 
 def test_with_pods_the_act_that_needs_exact_timing_is_announced_as_skipped():

@@ -1,6 +1,5 @@
 """These tests check each demo as a class sees it: with default options and with server faults."""
 
-import importlib
 from collections import Counter
 from types import SimpleNamespace
 
@@ -8,8 +7,9 @@ import pytest
 
 from app.checker.history import successful_reads
 from app.checker.success_rate import require_enough_successes
+from app.demo.__main__ import tour
 from app.harness.operation_recording import RunHistory
-from tests.app.demo.playing import DEMOS, QUESTION_LINES, SCREEN_LINES, SCRIPTS, acts_in
+from tests.app.demo.playing import DEMOS, QUESTION_LINES, SCREEN_LINES, acts_in
 from tests.docs.pages import blocks
 
 pytestmark = pytest.mark.parametrize("demo", DEMOS)
@@ -20,7 +20,7 @@ def test_naive_version_fails_full_protocol_holds_and_nothing_is_left(demo, defau
     played = run.played
     assert played.lines[-2:-1] == played.notes, str(played)
     assert [line for line in played.lines if line.startswith("VERDICT")] == [played.verdict]
-    assert played.notes[0].startswith("NOTES violated: "), str(played)
+    assert played.notes[0].startswith("NAIVE violated, as expected: "), str(played)
     assert played.verdict.startswith("VERDICT held: "), str(played)
     assert (played.status, played.stderr, played.left, run.left_in_zookeeper) == (0, "", [], set())
     assert "Traceback" not in played.stdout
@@ -75,14 +75,16 @@ def test_the_workload_runs_under_faults_that_the_history_records(demo, default_r
 
 def test_rechecking_the_history_gives_the_same_verdicts(demo, default_run):
     run = default_run(demo)
-    judge = importlib.import_module(SCRIPTS[demo].removesuffix(".py")).DEMO.judge
+    judge = tour(demo).judge
 
     def told(protocol):
         history = RunHistory(SimpleNamespace(history=lambda: run.history)).history(protocol)
         verdict = require_enough_successes(history.operations, judge(history))
         return f"{verdict.outcome}: {verdict.sentence}"
 
-    assert f"NOTES {told('notes')}".partition(" (")[0] == run.played.notes[0]
+    assert (
+        f"NAIVE {told('notes')}".replace(":", ", as expected:", 1).partition(" (")[0] == run.played.notes[0]
+    )
     assert f"VERDICT {told('full')}" == run.played.verdict.removesuffix("; simulated")
 
 

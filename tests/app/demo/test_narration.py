@@ -8,15 +8,13 @@ from unittest.mock import MagicMock
 
 import pytest
 
-import demo_easy_eventual as easy_demo
-import demo_hard_quorum as hard_demo
-import demo_medium_primary_backup as medium_demo
 from app.checker.demo_checks import max_replicas_down
 from app.checker.history import successful_reads, writes
 from app.checker.json_lines import read_history
 from app.consistency.eventual import Copy
 from app.consistency.quorum import Quorum
 from app.demo import eventual_replicas as copies_module, quorum_replicas
+from app.demo._tours import easy as easy_demo, hard as hard_demo, medium as medium_demo
 from app.demo.console_output import Story
 from app.demo.eventual_replicas import ConfigReplicas
 from app.demo.quorum_replicas import ReplicaSet

@@ -78,7 +78,7 @@ def test_help_lists_the_basic_options_first(capsys):
     first, advanced = capsys.readouterr().out.split("Advanced:")
     listed = re.findall(r"^  (?:-h, )?(--[a-z-]+)", first, re.MULTILINE)
     assert [name for name in listed if name != "--help"] == [
-        "--tour", "--step", "--protocol", "--participants", "--seed", "--json",
+        "--step", "--protocol", "--participants", "--seed", "--json",
     ]  # fmt: skip
     assert [option for option in ADVANCED if f"--{option}" not in advanced] == []
 

@@ -77,8 +77,8 @@ def test_history_on_standard_output_moves_the_story_to_standard_error(simulate):
     assert played.status == 1, str(played)
     assert read_history(played.stdout.splitlines()).operations
     assert acts_in(played.stderr)
-    ending = [line for line in played.stderr.splitlines() if line.startswith(("NOTES ", "VERDICT "))]
-    # no NOTES line: this verdict is on the naive version
+    ending = [line for line in played.stderr.splitlines() if line.startswith(("NAIVE ", "VERDICT "))]
+    # no NAIVE line: this verdict is on the naive version
     assert [line.partition(": ")[0] for line in ending] == ["VERDICT violated"]
     assert "Correct version" not in played.stderr
 
@@ -111,7 +111,7 @@ def test_the_timeline_shows_the_naive_version_then_the_full_protocol(simulate, t
     assert f"timeline: {file.resolve()} (open it in a browser)" in played.lines
     notes, full = chapters_of(file)
     assert (notes["verdict"]["outcome"], full["verdict"]["outcome"]) == ("violated", "held")
-    assert played.notes == [f"NOTES violated: {notes['verdict']['sentence'].partition(' (')[0]}"]
+    assert played.notes == [f"NAIVE violated, as expected: {notes['verdict']['sentence'].partition(' (')[0]}"]
     stale = notes["operations"][notes["witness"][-1]]
     assert (stale["op"], stale["fits"], stale["at"]) == ("read", False, None)
     assert {span["kind"] for span in notes["spans"]} == {"crash"}
@@ -138,7 +138,7 @@ def test_step_waits_for_enter_and_prints_a_working_look_command(ensemble):
         played = playing.finish()
     questions = played.stdout.count("Predict: ")
     assert played.stdout.count("[Enter]") == len(played.acts) + questions == 7 + 5, str(played)
-    assert played.notes[0].startswith("NOTES violated: "), str(played)
+    assert played.notes[0].startswith("NAIVE violated, as expected: "), str(played)
     assert played.held()
     assert demo_root_znodes(ensemble.hosts) <= before
 

@@ -15,7 +15,6 @@ from tests.app.demo.playing import (
     DEMOS,
     ONLY_THE_LOAD,
     SCREEN_LINES,
-    SCRIPTS,
     FinishedDemo,
     RunningDemo,
     assert_one_line,
@@ -65,7 +64,7 @@ def concurrent_runs(five_workers, tmp_path_factory):
 def test_with_pods_the_verdicts_are_as_usual_and_acts_fit_on_a_screen(demo, concurrent_runs):
     played = concurrent_runs.played[demo]
     assert played.held()
-    assert played.lines[-2].startswith("NOTES violated: "), str(played)
+    assert played.lines[-2].startswith("NAIVE violated, as expected: "), str(played)
     for act in played.acts:
         assert len(act) <= SCREEN_LINES, "\n".join(act)
         assert max(map(len, act)) <= 80, "\n".join(line for line in act if len(line) > 80)
@@ -178,7 +177,7 @@ def test_too_few_workers_are_reported_in_one_line(pods):
     assert played.status == USAGE, str(played)
     assert played.stdout == ""
     expected = ("7 workers", "only 5", "make lab", "--participants local")
-    assert_one_line(played.stderr, SCRIPTS["hard"], *expected)
+    assert_one_line(played.stderr, "tour hard", *expected)
     auto = run_demo(
         "hard", *quorum, "--operations", "12", "--faults", "none", zookeeper=pod_environment(pods.zookeeper)
     )
@@ -189,7 +188,7 @@ def test_too_few_workers_are_reported_in_one_line(pods):
 def test_pods_are_refused_if_no_worker_ever_registered(single_server):
     played = run_demo("easy", *PODS, zookeeper=single_server.zookeeper)
     assert played.status == USAGE, str(played)
-    assert_one_line(played.stderr, SCRIPTS["easy"], "none is running", "--participants local")
+    assert_one_line(played.stderr, "tour easy", "none is running", "--participants local")
     assert demo_root_znodes(single_server.hosts) == set()
 
 

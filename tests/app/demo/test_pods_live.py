@@ -1,4 +1,4 @@
-"""These tests check that `demo_easy_eventual.py --live KEY=VALUE` publishes to the live workers only."""
+"""These tests check that `app.demo easy --live KEY=VALUE` publishes to the live workers only."""
 
 import signal
 
@@ -53,7 +53,7 @@ def test_an_invalid_value_is_refused_in_one_line_and_nothing_is_written(setting,
     played = run_demo("easy", "--live", setting, zookeeper=pods.zookeeper)
     assert played.status == USAGE, str(played)
     assert played.stdout == ""
-    assert_one_line(played.stderr, "demo_easy_eventual.py: --live: ", "chunk_size")
+    assert_one_line(played.stderr, "tour easy: --live: ", "chunk_size")
     assert live_config(pods.hosts) == before
 
 

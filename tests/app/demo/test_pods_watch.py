@@ -1,4 +1,4 @@
-"""These tests cover `demo_hard_quorum.py --watch`, a workload on the live workers' own replicas."""
+"""These tests cover `app.demo hard --watch`, a workload on the live workers' own replicas."""
 
 import signal
 

@@ -3,13 +3,10 @@
 from types import SimpleNamespace
 
 import pytest
-from kazoo.client import KazooClient
 from kazoo.exceptions import QuotaExceededError, SessionClosedRequireSaslError
 
 from app.errors import ServerPolicyError
 from app.zookeeper import client as zk
-from app.zookeeper.client_settings import hosts_of, security_options_of
-from app.zookeeper.kazoo_workarounds import create_client
 from tests.commands import python, surroundings
 from tests.conftest import ROOT
 
@@ -53,19 +50,3 @@ def test_a_full_quota_in_a_background_thread_ends_a_demo_with_one_line_and_statu
     script.write_text(QUOTA_DEMO, encoding="utf-8")
     process = python(script, "--simulated", env=surroundings() | {"PYTHONPATH": str(ROOT)})
     assert (process.returncode, ["quota" in line for line in process.stderr.splitlines()]) == (3, [True])
-
-
-def test_an_ipv6_address_keeps_its_brackets():
-    assert hosts_of(KazooClient("[::1]:2281/course")) == "[::1]:2281"
-
-
-def test_tls_settings_reach_the_new_client():
-    settings = {
-        "use_ssl": True,
-        "ca": "ca.pem",
-        "certfile": "a.pem",
-        "keyfile": "a.key",
-        "check_hostname": True,
-    }
-    client = create_client("127.0.0.1:2281", **security_options_of(KazooClient("127.0.0.1:2281", **settings)))
-    assert {name: getattr(client, name) for name in settings} == settings

@@ -5,10 +5,10 @@ from functools import cache
 
 import pytest
 
-import demo_easy_eventual
 from app.checker.json_lines import read_history
+from app.demo.__main__ import tour
 from app.trace.reader import load_trace, read_trace
-from tests.app.demo.playing import DEMOS, SCRIPTS, run_demo
+from tests.app.demo.playing import DEMOS, run_demo
 from tests.commands import ROOT, python
 
 SMALL = ("--operations", "8")
@@ -88,12 +88,12 @@ def test_a_file_that_cannot_be_written_is_refused_before_the_run(simulate):
 @pytest.mark.parametrize("options", ["- --json", "- --history -", "x --timeline ./x", "x --live key=1"])
 def test_conflicting_options_are_a_usage_error(options, capsys):
     with pytest.raises(SystemExit, match="2"):
-        demo_easy_eventual.DEMO.options(["--trace", *options.split()])
+        tour("easy").options(["--trace", *options.split()])
     assert "--trace" in capsys.readouterr().err
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("script", [SCRIPTS["medium"], "docs/examples/commit/demo_commit.py"])
+@pytest.mark.parametrize("script", ["app/demo/_tours/medium.py", "docs/examples/commit/demo_commit.py"])
 def test_the_trace_does_not_depend_on_the_working_or_temporary_folder(script, tmp_path):
     environ = {"PYTHONPATH": str(ROOT), "TMPDIR": str(tmp_path)}
     options = ("--simulated", "--seed", "3", "--trace", "-", *SMALL)

@@ -17,7 +17,6 @@ def output_of(tmp_path_factory):
     """Return a function that runs Python in the copy, and returns all that it prints."""
     folder = tmp_path_factory.mktemp("image")
     shutil.copytree(ROOT / "app", folder / "app")
-    shutil.copy(ROOT / "demo_easy_eventual.py", folder)
 
     def run(hosts, *arguments):
         variables = surroundings("KUBERNETES_SERVICE_HOST") | {"ZK_HOSTS": hosts}
@@ -47,6 +46,6 @@ def test_a_znode_is_shown_with_the_module_in_app(output_of):
 
 def test_a_tour_names_no_missing_command(output_of, ensemble):
     options = ("--participants", "local", "--protocol", "full", "--operations", "4", "--faults", "none")
-    output = output_of(ensemble.hosts, "demo_easy_eventual.py", *options)
-    assert "This was the tour" in output
+    output = output_of(ensemble.hosts, "-m", "app.demo", "easy", *options)
+    assert "VERDICT" in output
     assert MISSING_COMMAND.findall(output) == []

@@ -113,7 +113,7 @@ def test_a_scenario_can_be_played_while_its_patch_is_applied_to_the_files(tree):
 
 def test_small_quorums_are_refused_before_anything_is_done(tree):
     apply(FOLDER / "small_quorums.patch", tree)
-    process = python("demo_hard_quorum.py", "--simulated", cwd=tree)
+    process = python("-m", "app.demo", "hard", "--simulated", cwd=tree)
     assert process.returncode == 2, process.stdout + process.stderr
     assert "r=2 + w=2 is not greater than n=5" in process.stderr
 

@@ -56,9 +56,9 @@ def attempts(stranger, path):
     ]
 
 
-@pytest.mark.parametrize("options", [(), ("--tour",)], ids=["script", "tour"])
-def test_demo_without_credentials_names_the_missing_variable(options, classroom):
-    command = ["env", "-u", "ZK_AUTH", "python3", "demo_easy_eventual.py", *options]
+@pytest.mark.parametrize("program", ["demo_easy_eventual.py", "-m app.demo easy"], ids=["script", "tour"])
+def test_demo_without_credentials_names_the_missing_variable(program, classroom):
+    command = ["env", "-u", "ZK_AUTH", "python3", *program.split()]
     status, output = classroom.workers[0].run(*command)
 
     assert status == 3, output

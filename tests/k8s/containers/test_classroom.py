@@ -17,6 +17,7 @@ pytestmark = [
 ]
 
 DEMOS = ("demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py")
+TOURS = ("easy", "medium", "hard")
 IN_DOUBT = 4  # the exit status of a run without a verdict
 # Memory budgets in MB, for an idle worker and for all eight containers.
 IDLE_MB, ALL_MB = 120, 2000
@@ -28,16 +29,17 @@ def played(classroom_of_five):
     classroom_of_five.mend()
 
     def play(number):
-        return classroom_of_five.workers[number].run("python3", DEMOS[number], "--tour")
+        return classroom_of_five.workers[number].run("python3", "-m", "app.demo", TOURS[number])
 
-    with ThreadPoolExecutor(len(DEMOS)) as pool:
-        yield dict(zip(DEMOS, pool.map(play, range(len(DEMOS))), strict=True))
+    with ThreadPoolExecutor(len(TOURS)) as pool:
+        yield dict(zip(TOURS, pool.map(play, range(len(TOURS))), strict=True))
 
 
-@pytest.mark.parametrize("demo", DEMOS)
+@pytest.mark.parametrize("demo", TOURS)
 def test_tour_in_a_pod_holds_and_uses_the_live_pods(demo, played, classroom_of_five):
     # If the first run was inconclusive, pytest repeats this test, and the demo then runs by itself.
-    status, output = played.pop(demo, None) or classroom_of_five.workers[0].run("python3", demo, "--tour")
+    command = ("python3", "-m", "app.demo", demo)
+    status, output = played.pop(demo, None) or classroom_of_five.workers[0].run(*command)
     if status == IN_DOUBT:
         raise InconclusiveRunError(output)
 
@@ -59,14 +61,14 @@ def test_script_in_a_pod_holds(command, classroom):
 
 def test_tour_says_when_there_are_too_few_workers_to_take_part(classroom):
     options = "--n 7 --w 4 --r 4 --faults none --operations 4"
-    _, output = classroom.workers[0].run("sh", "-c", f"python3 - {options} < demo_hard_quorum.py")
+    _, output = classroom.workers[0].run("sh", "-c", f"python3 -m app.demo hard {options}")
 
     assert "Fewer than 7 workers are running" in output
 
 
 def test_trace_leaves_a_pod_on_standard_output_with_the_events_of_all_pods(classroom):
     options = ("--protocol", "full", "--faults", "none", "--operations", "8", "--trace", "-")
-    command = ["python3", "demo_hard_quorum.py", *options]
+    command = ["python3", "-m", "app.demo", "hard", *options]
     # Like `kubectl exec` without -t, this keeps standard output and standard error apart.
     _, (output, text) = classroom.workers[0].container.exec_run(command, demux=True)
 
@@ -80,7 +82,7 @@ def test_trace_leaves_a_pod_on_standard_output_with_the_events_of_all_pods(class
 def test_watch_reports_a_deleted_pod_and_its_replacement(classroom):
     watcher, doomed = classroom.workers[0], classroom.workers[3]
     engine = classroom._engine.api
-    watch = "echo $$ > /tmp/watching; exec python3 demo_hard_quorum.py --watch 200"
+    watch = "echo $$ > /tmp/watching; exec python3 -m app.demo hard --watch 200"
     watching = engine.exec_create(watcher.container.id, ["sh", "-c", watch])["Id"]
     pieces = engine.exec_start(watching, stream=True)
     output, successor = "", None

@@ -34,7 +34,6 @@ MUTANTS = [
     ("young_results_removed", "large_results", "the size limit removes old results only"),
     ("new_worker_not_counted", "staggered_start", ACCEPTS),
     ("ready_too_early", "rolling_restart", ACCEPTS),
-    ("lock_passes_from_a_waiting_call", "killed_waiting_call", "calls take turns"),
 ]
 
 

@@ -1,6 +1,7 @@
 """These tests press Ctrl-C at exact moments, which a signal from another process hits only by chance."""
 
 import os
+import signal
 import sys
 
 import pytest
@@ -48,23 +49,28 @@ runpy.run_path(sys.argv.pop(), run_name="__main__")
 """
 # This program has no session, so no heartbeat wakes the hub.
 ENDLESS_STORY = """
-import signal
-from {script} import _on_ctrl_c, eventlet
+import runpy, signal, sys
 
-def loop(presses):
-    for _ in range(presses):
+def loop():
+    for _ in range(2):
         signal.raise_signal(signal.SIGINT)
     while True:
         pass
 
 def wait_for_a_socket():
-    with eventlet.listen(("127.0.0.1", 0)) as server, eventlet.Timeout(3600):
-        signal.signal(signal.SIGALRM, _on_ctrl_c)
-        signal.setitimer(signal.ITIMER_REAL, 0.3, 5)
+    import eventlet
+
+    with eventlet.listen(("127.0.0.1", 0)) as server:
+        signal.raise_signal(signal.SIGINT)
         server.accept()
 
-signal.signal(signal.SIGINT, _on_ctrl_c)
-{story}
+def replace_the_story(frame, event, _):
+    if frame.f_code.co_name == "run_script":
+        sys.setprofile(None)
+        {story}()
+
+sys.setprofile(replace_the_story)
+runpy.run_module("{script}", run_name="__main__")
 """
 
 
@@ -82,15 +88,11 @@ def test_ctrl_c_lets_a_library_finish_its_call_and_then_ends_the_script(script, 
     assert "the call goes on" in process.stdout
 
 
-@pytest.mark.parametrize(
-    "story",
-    ["loop(presses=1)", "wait_for_a_socket()", "eventlet.spawn(loop, presses=2).wait()"],
-    ids=["a loop", "a wait", "a loop in another green thread"],
-)
-def test_ctrl_c_ends_an_endless_story(script, story):
+@pytest.mark.parametrize(("story", "status"), [("wait_for_a_socket", 130), ("loop", -signal.SIGINT)])
+def test_ctrl_c_ends_an_endless_wait_and_a_second_one_ends_an_endless_loop(script, story, status):
     process = python("-c", ENDLESS_STORY.format(script=script, story=story))
 
-    assert (process.returncode, process.stderr) == (130, "")
+    assert (process.returncode, process.stderr) == (status, "")
 
 
 def test_ctrl_c_ends_a_pause_on_simulated_servers(script, tmp_path):

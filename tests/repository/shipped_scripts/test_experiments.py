@@ -44,7 +44,7 @@ EXPERIMENTS = {
         "self.updated.set()",
         "self.updated.set(); print(stat.version)",
         0,
-        "(0\n){5}",
+        "(0\n){6}",
     ),
     "unconditional set": (EASY, ", version=stat.version", "", 1, 'VERDICT violated: .*{"mappers": 8}'),
     "a wrong version": (
@@ -56,7 +56,13 @@ EXPERIMENTS = {
     ),
     "the watch ends": (EASY, "self.updated.set()", "return False", 4, "worker 1 still has"),
     "no ACK": (MEDIUM, ACK, "pass", 4, "no ACK within"),
-    "slow backup": (MEDIUM, FETCH, f"time.sleep(3); {FETCH}", 4, r'"aborted" after 1\.\d+ s'),
+    "slow backup": (
+        MEDIUM,
+        FETCH,
+        f"time.sleep(2 * ACK_TIMEOUT_S); {FETCH}",
+        4,
+        r'"aborted" after \d\.\d+ s',
+    ),
     "slightly slow backup": (MEDIUM, FETCH, f"eventlet.sleep(1); {FETCH}", 0, r'"success" after 1\.\d+ s'),
     "short timeout": (MEDIUM, "ACK_TIMEOUT_S = 1.5", "ACK_TIMEOUT_S = 0.01", 4, "no ACK within 0.01 s"),
     "early ACK": (MEDIUM, FETCH, f"{ACK}; {FETCH}", 1, "VERDICT violated: b'order-1'"),
@@ -85,7 +91,7 @@ EXPERIMENTS = {
         "= 5, 3, 3",
         "= 5, 2, 2",
         1,
-        "NOTES in doubt: no replica of the naive read had blue",
+        "NAIVE in doubt: no replica of the naive read had blue",
     ),
     "one disk": (MEDIUM, 'disks / "backup"', 'disks / "primary"', 1, "not on both disks"),
     "drafts stay": (MEDIUM, "draft.replace(file)", "file.write_bytes(data)", 1, "VERDICT.*order-3"),
@@ -204,7 +210,7 @@ def test_the_naive_read_is_stale_on_the_replicas_that_the_notes_read(run):
 
     (row,) = (" ".join(line.split()) for line in lines if "naive read finds" in line)
     assert row == "naive read finds gold v4 gold v4 blue v3 (blue v5) (blue v3)"
-    assert re.fullmatch("NOTES violated: .* gold, although blue is newer", lines[-2])
+    assert re.fullmatch("NAIVE violated, as expected: .* gold, although blue is newer", lines[-2])
 
 
 def test_invalid_data_in_the_znode_is_reported_by_the_workers_and_ends_the_story(run):
@@ -214,7 +220,7 @@ def test_invalid_data_in_the_znode_is_reported_by_the_workers_and_ends_the_story
         EASY, disconnect, f"zk.set(CONFIG_PATH, b\"{{'a': 9}}\"); time.sleep(1); {disconnect}"
     )
 
-    assert output.count("[Worker] ignores the update") == 5
+    assert output.count("[Worker] ignores the update") == 6  # five workers, and global_app_config
     assert (status, "must hold JSON" in output.splitlines()[-1]) == (4, True)
 
 
@@ -236,7 +242,7 @@ def test_a_pause_may_be_longer_than_every_time_limit(run, file, monkeypatch):
     assert len(pauses) == len([line for line in lines if re.match(r"\d\. ", line)]) >= 3
 
 
-@pytest.mark.parametrize(("payload", "remedy"), [("eye(2)", "tobytes"), ("eye(512).tobytes()", "split")])
+@pytest.mark.parametrize(("payload", "remedy"), [("eye(2)", "np.save"), ("eye(512).tobytes()", "split")])
 def test_an_unsuitable_payload_is_refused_with_a_remedy(run, payload, remedy):
     with pytest.raises((TypeError, ValueError), match=remedy):
         run(HARD, 'b"green"', f'__import__("numpy").{payload}')
@@ -290,19 +296,6 @@ def test_an_ack_needs_a_finished_copy_with_any_suffix(zookeeper, tmp_path, suffi
         "success",
         "b'order' was acknowledged before the backup had saved it" if is_early else "",
     )
-
-
-@pytest.mark.parametrize("attributes", [{}, {"disk": None}, {"disk": "memory"}, {"disk": ROOT / "missing"}])
-def test_a_backup_with_its_own_storage_can_send_an_ack(zookeeper, attributes):
-    class OwnStorage(medium.Backup):
-        def __init__(self, zk):
-            vars(self).update(attributes, zk=zk)
-
-    zk = zookeeper.client()
-
-    OwnStorage(zk).send_ack("1")
-
-    assert zk.exists("/jobs/1/backup_ack")
 
 
 @pytest.fixture

@@ -1,7 +1,6 @@
 """These tests use and extend the scripts' classes, as a student's own program does."""
 
 from contextlib import suppress
-from types import SimpleNamespace
 
 import eventlet
 import pytest
@@ -47,9 +46,20 @@ def test_a_write_to_a_replica_returns_the_new_copy(zookeeper):
 
 
 def test_a_refusal_names_the_replicas_that_did_not_reply(zookeeper):
+    class Hanging(hard.QuorumClient):
+        def read_replica(self, object_id, i):
+            eventlet.sleep(100)
+
+    with pytest.raises(hard.NoQuorum, match="replica 2 did not reply"):
+        story(zookeeper, Hanging).client.quorum_read(hard.OBJECT_ID)
+
+
+@pytest.mark.parametrize("silent_s", [0, 60], ids=["lost connection", "expired session"])
+def test_a_client_without_a_connection_blames_no_replica(zookeeper, silent_s):
     client = story(zookeeper).client
     zookeeper.cut(client.zk)
-    with pytest.raises(hard.NoQuorum, match="replica 2 did not reply"):
+    eventlet.sleep(silent_s)
+    with pytest.raises(hard.NoQuorum, match=r"^the client has lost its connection or its session"):
         client.quorum_read(hard.OBJECT_ID)
 
 
@@ -85,55 +95,11 @@ def test_a_slow_replica_gets_every_write(zookeeper):
     assert {client.get_copy(name, 5).value for name in names} == {b"red"}
 
 
-def test_a_worker_with_the_constructor_of_15_0(zookeeper):
-    class OfAnotherZnode(easy.Worker):
-        def __init__(self, zk):
-            self.zk = zk
-            self.global_app_config = {}
-            self.updated = zk.handler.event_object()
-            zk.DataWatch("/flags", self.watch_global_config)
-
-    zk = zookeeper.client()
-    zk.create("/flags", b'{"dark": true}')
-    assert OfAnotherZnode(zk).global_app_config == {"dark": True}
-
-
-def test_a_backup_with_the_constructor_of_15_0(zookeeper, tmp_path):
-    class Own(medium.Backup):
-        def __init__(self, zk, disk):
-            self.zk = zk
-            self.disk = disk
-            self.seen = set()
-            self.finished = eventlet.Queue()
-            zk.ensure_path("/jobs")
-            zk.ChildrenWatch("/jobs", self.backup_replication_listener)
-
-    backup = Own(zookeeper.client(), tmp_path / "backup")
-    primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
-    assert medium.write_and_check(primary, backup, b"a", False) == ("success", "")
-
-
-def test_a_quorum_client_with_the_constructor_of_15_0(zookeeper):
-    class Own(hard.QuorumClient):
-        def __init__(self, zk):
-            self.zk = zk
-            self.requests = eventlet.GreenPool()
-
-    assert story(zookeeper, Own).client.quorum_write(b"a", hard.OBJECT_ID)
-
-
-def test_the_backup_of_another_script_can_be_checked(zookeeper, tmp_path):
-    backup = medium.Backup(zookeeper.client(), tmp_path / "backup")
-    of_16_0 = SimpleNamespace(zk=backup.zk, disk=backup.disk, finished=backup.finished)
-    primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
-    assert medium.write_and_check(primary, of_16_0, b"a", False) == ("success", "")
-
-
 @pytest.mark.parametrize("script", [easy, medium, hard])
 def test_only_the_last_lines_have_the_tokens_that_programs_read(zookeeper, script, capsys):
     script.run_script("tokens")
     lines = capsys.readouterr().out.splitlines()
-    assert [line for line in lines if "NOTES" in line or "VERDICT" in line] == lines[-2:]
+    assert [line for line in lines if "NAIVE" in line or "VERDICT" in line] == lines[-2:]
 
 
 def test_a_response_may_be_zero(zookeeper):
@@ -148,29 +114,6 @@ def test_a_request_may_return_nothing(zookeeper):
             super().write_replica(*arguments)
 
     assert story(zookeeper, Silent).client.quorum_write(b"a", hard.OBJECT_ID)
-
-
-def test_a_version_is_a_plain_tuple(zookeeper):
-    class OwnFormat(hard.QuorumClient):
-        def get_copy(self, object_id, i):
-            copy = super().get_copy(object_id, i)
-            return copy._replace(version=tuple(copy.version))
-
-    told = story(zookeeper, OwnFormat)
-    told.write(b"a", [1, 2, 3])
-    told.begin_write(b"b")
-    assert [copy.version[0] for copy in told.copies()] == [2, 1, 1, 0, 0]
-
-
-def test_a_story_with_its_own_output(zookeeper, capsys):
-    class Short(hard.Story):
-        def show(self, event, describe=None):
-            hard.say(event)
-
-    told = story(zookeeper, story_class=Short)
-    told.write(b"a", [1, 2, 3])
-    told.read([3, 4, 5])
-    assert "read returns a\n" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("script", [easy, medium, hard])

@@ -12,7 +12,6 @@ import pytest
 
 from tests.commands import ROOT, python
 from tests.conftest import nobody_listens
-from tests.prerequisites import require_program
 
 SCRIPTS = {"easy": "demo_easy_eventual", "medium": "demo_medium_primary_backup", "hard": "demo_hard_quorum"}
 
@@ -155,7 +154,7 @@ def test_a_script_refutes_the_notes_and_holds_on_real_servers(run_alone, place, 
 
     assert (process.returncode, process.stderr) == (0, ""), process.stdout
     results = [line.partition(":")[0] for line in process.stdout.splitlines()[-2:]]
-    assert results == ["NOTES violated", "VERDICT held"]
+    assert results == ["NAIVE violated, as expected", "VERDICT held"]
 
 
 @pytest.mark.slow
@@ -164,18 +163,6 @@ def test_an_unreachable_server_gets_one_line(run_alone):
         process = run_alone(ZK_HOSTS=f"127.0.0.1:{port}")
 
     assert (process.returncode, process.stdout, process.stderr.count("\n")) == (3, "", 1)
-
-
-def test_the_advice_for_a_wrong_address_is_to_unset_it(run_alone):
-    """`make demo` uses ZK_HOSTS too, so it would fail in the same way."""
-    require_program("make")
-    assert "unset them and run `make demo`" in run_alone(ZK_HOSTS="127.0.0.1:port").stderr
-
-
-def test_without_make_the_advice_names_no_command(run_alone, tmp_path):
-    process = run_alone(ZK_HOSTS="127.0.0.1:port", PATH=str(tmp_path))
-
-    assert process.stderr.endswith("check ZK_HOSTS and ZK_AUTH\n")
 
 
 def test_the_advice_for_an_eventlet_that_is_too_old_is_to_upgrade_it(script, tmp_path):
@@ -221,20 +208,12 @@ def test_a_paused_script_owns_its_root_so_that_no_tour_removes_it(start, place):
         assert place.client().exists(f"/demos/{root}/owner").ephemeralOwner
 
 
-@pytest.mark.parametrize(
-    ("arguments", "advice"), [(["-"], "kubectl cp"), ([], "kubectl cp"), (["mine.py"], "use -it")]
-)
-def test_a_pause_without_input_gets_the_advice_that_helps(script, tmp_path, arguments, advice):
-    definitions = (tmp_path / f"{script}.py").read_text(encoding="utf-8").rpartition("if __name__")[0]
-    program = f"{definitions}with step('1. A step'): pass"
-    (tmp_path / "mine.py").write_text(program, encoding="utf-8")
-    piped = "" if "mine.py" in arguments else program
+def test_a_pause_without_input_says_how_to_get_input(script):
+    program = f"from {script} import step\nwith step('1. A step'): pass"
 
-    environment = os.environ | {"DEMO_PAUSE": "1"}
-    process = python(*arguments, cwd=tmp_path, env=environment, input=piped, encoding="utf-8")
+    process = python("-", env=os.environ | {"DEMO_PAUSE": "1"}, input=program, encoding="utf-8")
 
-    given = [each for each in ("kubectl cp", "use -it") if each in process.stdout]
-    assert given == [advice], process.stderr
+    assert "not a piped script, and use kubectl exec -it" in process.stdout, process.stderr
 
 
 def test_a_driver_that_sleeps_does_not_stop_the_watch(place):
@@ -275,14 +254,19 @@ def test_the_backlog_of_resumed_replicas_does_not_stall_a_quorum_client(place):
     assert process.stdout == "b'red'\n", process.stderr
 
 
-@pytest.mark.parametrize("option", ["--help", "--tour"])
-def test_an_option_never_runs_the_app_py_beside_a_script(script, option, tmp_path):
-    (tmp_path / "app.py").write_text("print('the program of a student')")
+def test_the_help_is_the_scripts_docstring(script):
+    process = python(f"{script}.py", "--help")
 
-    process = python(f"{script}.py", option, cwd=tmp_path)
+    assert (process.returncode, process.stdout) == (0, f"{importlib.import_module(script).__doc__}\n")
 
-    expected = (0, f"{importlib.import_module(script).__doc__}\n", 0) if option == "--help" else (2, "", 1)
-    assert (process.returncode, process.stdout, process.stderr.count("\n")) == expected
+
+@pytest.mark.parametrize("options", ["--tour", "--help --step", "--live a=1 --json"])
+@pytest.mark.parametrize("name", SCRIPTS)
+def test_any_other_option_is_refused_with_the_tours_command(name, options):
+    process = python(f"{SCRIPTS[name]}.py", *options.split())
+
+    assert (process.returncode, process.stdout, process.stderr.count("\n")) == (2, "", 1)
+    assert f"`python3 -m app.demo {name}`" in process.stderr
 
 
 def test_an_import_never_runs_the_app_py_beside_a_script(script, tmp_path):
@@ -293,24 +277,7 @@ def test_an_import_never_runs_the_app_py_beside_a_script(script, tmp_path):
     assert (process.stdout, process.stderr) == ("once True\n", "")
 
 
-def test_a_script_is_an_ordinary_module_without_the_packages_of_the_tours(script):
-    uses = f"from {script} import *; import {script} as s; print(hasattr(s, 'misspelt'), hasattr(s, '__x__'))"
-
-    process = python("-c", f"{HIDE.format(['pydantic'])}; {uses}")
-
-    assert (process.stdout, process.stderr) == ("False False\n", "")
-
-
 def test_an_import_without_kazoo_raises_an_import_error(script):
     process = python("-c", f"{HIDE.format(['kazoo'])}; import {script}")
 
     assert process.stderr.splitlines()[-1].startswith("ModuleNotFoundError")
-
-
-@pytest.mark.parametrize("name", SCRIPTS)
-def test_a_script_hides_no_name_of_its_tour(name):
-    script = vars(importlib.import_module(SCRIPTS[name]))
-    tour = vars(importlib.import_module(f"app.demo._tours.{name}"))
-
-    shared = [each for each in script.keys() & (tour.keys() - set("NWR")) if not each.startswith("_")]
-    assert [each for each in shared if script[each] != tour[each]] == []

@@ -19,9 +19,9 @@ from tests.lab.testing.student_folder import new_folder, run_pytest
 
 TOP = Path(__file__).resolve().parents[4]
 PROGRAMS = {
-    "quorum": "demo_hard_quorum.py",
-    "primary-backup": "demo_medium_primary_backup.py",
-    "eventual": "demo_easy_eventual.py",
+    "quorum": "app/demo/_tours/hard.py",
+    "primary-backup": "app/demo/_tours/medium.py",
+    "eventual": "app/demo/_tours/easy.py",
     "causal": "app/demo/causal/demo_causal.py",
     "general": "docs/examples/demo_cache.py",
     "pair workload": "pair",

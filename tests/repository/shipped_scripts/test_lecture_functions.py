@@ -1,0 +1,126 @@
+"""These tests call the lecture's functions and --live on real servers, as separate programs do."""
+
+import json
+import os
+import re
+import sys
+
+import pytest
+
+import demo_easy_eventual as easy
+from app.consistency import eventual
+from app.consistency.engine.versions import Version, Versioned, decode, encode
+from app.errors import Malformed
+from tests.commands import ROOT, python
+
+IMPORTS = """
+from demo_easy_eventual import global_app_config, master_push_update, watch_global_config
+from demo_hard_quorum import quorum_read, quorum_write
+from demo_medium_primary_backup import master_synchronous_write
+import demo_medium_primary_backup, os
+demo_medium_primary_backup.ACK_TIMEOUT_S = 30  # the machine may be busy
+
+def use(name, **client):
+    master_push_update(**client)
+    quorum_write(name, name, **client)
+    return quorum_read(name, **client).decode() + master_synchronous_write(name, **client)["status"]
+"""
+POOLS = {
+    "threads": "from concurrent.futures import ThreadPoolExecutor as Pool",
+    "forks": "import multiprocessing; Pool = multiprocessing.get_context('fork').Pool",
+}
+
+
+@pytest.fixture
+def run(place, tmp_path):
+    """Return a function that runs Python below a chroot that does not exist yet."""
+    variables = {"ZK_HOSTS": f"{place.hosts}{place.chroot}/course/group/", "TMPDIR": str(tmp_path)}
+    return lambda *arguments: python(*arguments, env=os.environ | variables)
+
+
+def test_the_manuals_examples_run_and_their_value_outlives_the_program(run):
+    manual = (ROOT / "docs/guides/scripts-and-tours.md").read_text(encoding="utf-8")
+    first = run("-c", "".join(re.findall(r"```python\n(.*?)```", manual, re.S)))
+
+    second = run("-c", "import demo_hard_quorum as s; print(s.quorum_read('histogram_matrix')[1:6])")
+
+    assert (first.stderr, second.stdout) == ("", "b'NUMPY'\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("pool", POOLS)
+def test_calls_work_in_threads_and_forks_of_a_program_that_has_made_calls(run, pool):
+    if pool == "forks" and sys.platform != "linux":
+        pytest.skip("only Linux can fork safely")
+    program = f"{IMPORTS}{POOLS[pool]}\nuse('first')\nwith Pool(3) as pool: print(list(pool.map(use, 'abc')))"
+
+    process = run("-W", "ignore::DeprecationWarning", "-c", program)
+
+    assert "['asuccess', 'bsuccess', 'csuccess']" in process.stdout, process.stderr
+    assert process.stderr == ""
+
+
+@pytest.mark.slow
+def test_a_client_with_kazoos_default_handler_lends_its_servers_and_its_login(run, place):
+    program = f"""{IMPORTS}
+from kazoo.client import KazooClient
+from kazoo.security import ACL, Id, Permissions
+acl = [ACL(Permissions.ALL, Id("auth", "")), ACL(Permissions.READ | Permissions.DELETE, Id("world", "anyone"))]
+zk = KazooClient(os.environ["ZK_HOSTS"] + "own", auth_data=[("digest", "ada:x")], default_acl=acl)
+use("a", client=zk)
+zk.start()
+zk.DataWatch("/config/mapreduce_params", watch_global_config)
+print(global_app_config, sorted(each.id.scheme for each in zk.get_acls("/lecture/objects/a")[0]))
+"""
+
+    process = run("-c", program)
+
+    assert process.stdout.endswith("{'chunk_size': 2048} ['digest', 'world']\n"), process.stderr
+
+
+def test_the_changelogs_way_reads_what_the_functions_of_18_6_stored(place):
+    client = place.client()
+    for i, counter in enumerate((1, 2, 2, 2, 1), 1):
+        data = encode(Versioned(Version(counter, "a"), b"value %d" % counter))
+        client.create(f"/objects/x/replica_{i}", data, makepath=True)
+
+    copies = [decode(client.get(f"/objects/x/replica_{i}")[0]) for i in range(1, 6)]
+
+    assert max(copies, key=lambda copy: copy.version).value == b"value 2"
+
+
+@pytest.mark.parametrize("options", [["--live", "chunk_size=7"], ["--live=chunk_size=7"]])
+def test_live_changes_one_setting_of_the_workers(run, place, options):
+    client, root = place.client(), "/course/group"
+    client.ensure_path(f"{root}/nodes/worker")
+    client.create(root + easy.CONFIG_PATH, b'{"chunk_size": 1, "min_nodes": 3}', makepath=True)
+
+    process = run("demo_easy_eventual.py", *options)
+
+    client.sync("/")
+    assert process.returncode == 0, process.stderr
+    assert eventual.parse(client.get(root + easy.CONFIG_PATH)[0]) == {"chunk_size": 7, "min_nodes": 3}
+
+
+@pytest.mark.parametrize(
+    ("setting", "cause"), [("chunk_size=7", "no worker"), ("chunk_size=0", "from 1 to"), ("7", "KEY=VALUE")]
+)
+def test_a_refusal_of_live_is_one_line(run, setting, cause):
+    process = run("demo_easy_eventual.py", "--live", setting)
+
+    assert (process.returncode, process.stderr.count("\n"), cause in process.stderr) == (2, 1, True)
+
+
+@pytest.mark.parametrize("key", ["chunk_size", "min_nodes", "other"])
+def test_live_accepts_the_same_numbers_and_texts_as_the_workers(key):
+    def is_accepted(parse, text):
+        try:
+            parse(text)
+        except (ValueError, Malformed):
+            return False
+        return True
+
+    numbers = [-1, 0, 1, 5, 6, 10**6, 10**6 + 1, 2**62 - 1, 2**62, -(2**62), 2.0, 1e300, float("nan")]
+    for text in map(json.dumps, [*numbers, True, "7", "", "Grüße", "\ud800"]):
+        by_workers = is_accepted(eventual.parse, f'{{"chunk_size": 1, "{key}": {text}}}'.encode())
+        assert is_accepted(easy.parse_setting, f"{key}={text}") == by_workers, text
