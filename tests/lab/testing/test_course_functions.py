@@ -160,8 +160,8 @@ def test_concurrent_quorum_calls_on_an_empty_zookeeper_are_linearizable(zookeepe
 
     def write_and_read(name):
         for value in (f"{name}-1", f"{name}-2"):
-            history.write(name, "x", value, partial(hard.quorum_write, value, "x"))
-            history.read(name, "x", lambda: hard.quorum_read("x").decode())
+            history.write(name, value, partial(hard.quorum_write, value, "x"))
+            history.read(name, lambda: hard.quorum_read("x").decode())
 
     zookeeper.run(*(partial(write_and_read, name) for name in "abc"))
     history.check("linearizable")

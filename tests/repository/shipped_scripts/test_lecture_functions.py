@@ -65,7 +65,8 @@ def test_a_client_with_kazoos_default_handler_lends_its_servers_and_its_login(ru
     program = f"""{IMPORTS}
 from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
-acl = [ACL(Permissions.ALL, Id("auth", "")), ACL(Permissions.READ | Permissions.DELETE, Id("world", "anyone"))]
+acl = [ACL(Permissions.ALL, Id("auth", ""))]
+acl.append(ACL(Permissions.READ | Permissions.DELETE, Id("world", "anyone")))  # for the clean-up
 zk = KazooClient(os.environ["ZK_HOSTS"] + "own", auth_data=[("digest", "ada:x")], default_acl=acl)
 use("a", client=zk)
 zk.start()
