@@ -165,6 +165,11 @@ def test_an_unreachable_server_gets_one_line(run_alone):
     assert (process.returncode, process.stdout, process.stderr.count("\n")) == (3, "", 1)
 
 
+def test_the_advice_for_a_wrong_address_is_to_unset_it(run_alone):
+    """`make demo` uses ZK_HOSTS too, so it would fail in the same way."""
+    assert "unset them and run `make demo`" in run_alone(ZK_HOSTS="127.0.0.1:port").stderr
+
+
 def test_the_advice_for_an_eventlet_that_is_too_old_is_to_upgrade_it(script, tmp_path):
     (tmp_path / "eventlet.py").write_text("import imp_of_an_older_python", encoding="utf-8")
 
