@@ -106,7 +106,9 @@ def test_live_changes_one_setting_of_the_workers(run, place, options):
 @pytest.mark.parametrize(
     ("setting", "cause"), [("chunk_size=7", "no worker"), ("chunk_size=0", "from 1 to"), ("7", "KEY=VALUE")]
 )
-def test_a_refusal_of_live_is_one_line(run, setting, cause):
+def test_a_refusal_of_live_is_one_line(run, place, setting, cause):
+    place.client().ensure_path("/course/group")
+
     process = run("demo_easy_eventual.py", "--live", setting)
 
     assert (process.returncode, process.stderr.count("\n"), cause in process.stderr) == (2, 1, True)
