@@ -4,8 +4,7 @@ import re
 import shlex
 from urllib.parse import urlencode
 
-from homework.grading.isolated_run import ASSIGNMENTS
-from lab.course_modules import scripts as all_demos
+from browser.build.published import assignments, scripts as all_demos
 from lab.demos import DEMOS
 from proof.mutants import EXERCISES
 
@@ -27,7 +26,7 @@ def address(command: str) -> str | None:
         return None
     if words[0] == "homework":
         name = [*words[1:], "eventual"][0]
-        return f"homework.html?assignment={name}" if name in ASSIGNMENTS else None
+        return f"homework.html?assignment={name}" if name in assignments() else None
     command, *words = words
     if command not in ("demo", "tour", "app.demo"):
         return None
