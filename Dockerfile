@@ -11,7 +11,7 @@ ARG PIP_INDEX_URL
 # Output is unbuffered, so that a demo's lines appear at once, even through kubectl exec.
 # eventlet's DNS resolver is disabled, because it mishandles the search domains of Kubernetes.
 # pytest's cache is disabled, because pytest would write it to the read-only folder of the tests.
-# PYTHONPATH lets an edited copy of a script in /tmp import app, for example to start its tour.
+# PYTHONPATH lets a program in /tmp import app.
 ENV PYTHONDONTWRITEBYTECODE=1 \
     PYTHONPATH=/app \
     PYTHONUNBUFFERED=1 \

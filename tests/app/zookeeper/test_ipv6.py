@@ -36,7 +36,7 @@ def ipv6_hosts(disposable_ensemble):
 
 def test_a_tour_runs_over_ipv6(ipv6_hosts):
     options = ("--protocol", "full", "--participants", "local")
-    process = python("demo_easy_eventual.py", *options, env={**os.environ, "ZK_HOSTS": ipv6_hosts})
+    process = python("-m", "app.demo", "easy", *options, env={**os.environ, "ZK_HOSTS": ipv6_hosts})
 
     assert process.returncode == 0, process.stderr
     assert process.stdout.splitlines()[-1].startswith("VERDICT held: ")
