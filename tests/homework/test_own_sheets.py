@@ -242,7 +242,20 @@ def test_a_stranger_stops_the_command_despite_a_similar_name(folder):
 def test_a_skipped_stranger_is_named():
     scores, text = folders("{name}") | {"Erin Elm": 5}, sheet("Name,Grade", "{name},")
     lines = plan_lines(scores, text, skip_unmatched=True, points=Decimal(5))
-    assert [line.split()[0] for line in lines if line.endswith("not on the sheet")] == ["Erin"]
+    assert "not on the sheet: Erin Elm" in lines
+
+
+def test_a_skipped_coauthor_is_named():
+    metadata = "submission_1:\n  :submitters:\n  - :name: Alice Alder\n  - :name: Bobby Birch\n"
+    content, others = sheet("Name,Grade", "{name},").encode(), {"submission_metadata.yml": metadata}
+    plan, _ = plan_and_fill({"submission_1": 5}, content, others, skip_unmatched=True, points=Decimal(5))
+    assert plan.skipped == ["Bobby Birch in submission_1"]
+
+
+def test_the_advice_for_namesakes_works_in_a_platforms_archive():
+    scores = {"Alice Alder_7_assignsubmission_file": 10, "Bob Birch s122": 20, "Bob Birch s125": 50}
+    graded = filled(scores, NAMESAKES, match_columns=["Name"])
+    assert [line.rpartition(",")[2] for line in graded.splitlines()[1:]] == ["10", "20", "", "", "50"]
 
 
 def test_a_gradescope_author_with_an_unknown_id_does_not_get_a_namesakes_row():
