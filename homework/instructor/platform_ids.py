@@ -41,7 +41,9 @@ def confirmed_by_name(name: str, by_id: Candidates, roster: Roster) -> Candidate
         return by_id
     values = {row: roster.sheet.values(row) for (row,) in by_id}
     if roster.platform == Platform.CANVAS:
-        return [[row] for row in values if _fits(name, " ".join(values[row][: roster.find("ID")]), roster)]
+        column = roster.find("Student")  # or else the last and the first name come before the ID
+        columns = slice(roster.find("ID")) if column is None else slice(column, column + 1)
+        return [[row] for row in values if _fits(name, " ".join(values[row][columns]), roster)]
     # An anonymous submission is named after the word "Participant".
     names = [(row, text) for row, own in values.items() for text in (own[0].rstrip("0123456789"), *own[1:2])]
     whole = [[row] for row, text in names if _words(text) == _words(name)]

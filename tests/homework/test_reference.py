@@ -64,9 +64,10 @@ def test_a_copy_of_the_script_is_reported_except_in_practice(name, tmp_path):
     assert reported(name, copy, tmp_path) == ["similar to the reference solution"] * (name not in PRACTICE)
 
 
-def test_two_students_who_follow_the_worked_example_are_not_reported():
+def test_two_students_who_follow_the_worked_example_are_not_called_similar():
     files = {"register.py": ROOT / "demo_hard_quorum.py"}
-    assert list(similarity_lines([Task(student, "register", files=files) for student in "ab"])) == []
+    lines = similarity_lines([Task(student, "register", files=files) for student in "ab"])
+    assert list(lines) == ["identical files: a and b, register"]
 
 
 # The recorded solution of tasks is the reference, word for word.
