@@ -8,6 +8,7 @@ import os
 import random
 import runpy
 import sys
+import tempfile
 import time
 from contextlib import suppress
 from functools import partial
@@ -820,3 +821,16 @@ def test_the_disks_agree_with_every_answer_under_random_faults(zookeeper, primar
     let_the_backup_finish(backup, *(answer for answer, _ in answers))
     for answer, payload in answers:
         assert_disks_agree_in_the_end(answer, payload, primary, backup)
+
+
+@placed_fault
+def test_the_lectures_functions_store_a_write_on_two_disks(zookeeper, long_timeout, monkeypatch, tmp_path):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    servers = [SimpleNamespace(disk=script.lecture_disk(name)) for name in ("primary", "backup")]
+
+    answer = script.master_synchronous_write("order")
+
+    found = disks(answer, *servers)
+    assert (answer["status"], found) == ("success", {"primary": [b"order"], "backup": [b"order"]}), (
+        f"{ON_BOTH_DISKS}. {describe(answer)}, and the copies are {found}."
+    )
