@@ -194,7 +194,7 @@ def successful_write_step_by_step(pair: PrimaryBackupPair) -> None:
     stopwatch = stage.timed()
     pair.submit("user", job_id, payload)
     pair.show_steps(job_id, stopwatch, answered=stopwatch.ms())
-    story.say("The primary has reported success, and both disks have the data.")
+    story.say("The response reports success.")
 
 
 def repeated_request_is_stored_once(pair: PrimaryBackupPair) -> None:
