@@ -1,4 +1,4 @@
-"""This module has the error by which the simulation tells the grader that the machine is at fault."""
+"""This module has the error by which the simulation and the grader say that the machine is at fault."""
 
 from app.errors import AppError
 
@@ -6,4 +6,7 @@ CANNOT_PREPARE = "this machine cannot prepare a simulated run"
 
 
 class PreparationError(AppError):
-    """A run's process failed before the code under test began. The message starts with ``CANNOT_PREPARE``."""
+    """The machine has failed or was too slow, so there is no verdict on the code under test.
+
+    If a run's process failed before that code began, the message starts with ``CANNOT_PREPARE``.
+    """

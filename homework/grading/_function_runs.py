@@ -7,8 +7,8 @@ from pathlib import Path
 from homework.grading.case_runner import function_names
 from homework.grading.isolated_run import load_assignment, replace_reference
 from homework.grading.result import FunctionResult
-from homework.grading.rubric import Run, _remaining
-from homework.grading.submission import reference_functions
+from homework.grading.rubric import MAY_GIVE_MORE, Run, _remaining
+from homework.grading.submission import has_reference, reference_functions
 
 
 def culprits(functions: Sequence[str], fails: Callable[[Sequence[str]], bool]) -> tuple[str, ...]:
@@ -77,11 +77,15 @@ class FunctionRuns:
         run = run_with(remaining, self._timeline)
         if run.is_violation:  # the result has one counterexample, whose replay must not be overwritten
             self._timeline = None
+        if run.failure and not has_reference(self._name):
+            return replace(run, failure=f"{run.failure.rstrip('.')}. {MAY_GIVE_MORE}")
         if not run.failure or not can_separate:
             return run
         return replace(run, functions=culprits(remaining, lambda some: bool(run_with(some).failure)))
 
     def _can_separate(self, names: list[str]) -> bool:
         """Return whether each function can be replaced, either in the protocol or in the submission."""
+        if not has_reference(self._name):
+            return False
         is_in_protocol = list(load_assignment(self._name).names) == names
         return is_in_protocol or reference_functions(self._name).keys() >= {*names}

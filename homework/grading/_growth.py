@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from homework.grading._call_limits import EndlessLoop, limited_calls
+from homework.grading.submission import beside_the_submission
 
 # The first number finds a set while that is still cheap. The second finds even one bit for each element.
 _NUMBERS = (2_000, 400_000)
@@ -17,6 +18,7 @@ _MAX_LINES = 20_000
 _MAX_BYTES = 40_000
 
 
+@beside_the_submission
 def work_grows(file: Path, call: Callable[[int], object]) -> bool:
     """Return whether ``call(number)`` needs many lines of ``file``, or much memory, for a large number."""
     # One call may be costly for another reason, such as an import.

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 
 from homework.grading.result import Result, StepName
-from homework.grading.rubric import explanation
+from homework.grading.rubric import WAITING, explanation
 
 LABELS: dict[StepName, str] = {
     "cases": "test cases",
@@ -41,9 +41,10 @@ def report(
         if step.name == "cases" and step.status != "failed" and result.assignment == "register":
             print(round_trips())
     for step in result.steps[index + 1 :]:
-        if step.points:
+        if step.points or step.message == WAITING:
             print(f"{LABELS[step.name]} ... not run, {step.points} of {step.max_points} points")
-            print(f"  {step.message}")
+            if step.message != WAITING or step is result.steps[-1]:
+                print(f"  {step.message}")
     for line in (*scenario(result), *_total_lines(result)):
         print(line)
     for warning in result.warnings:

@@ -13,6 +13,7 @@ from app.consistency.engine.versions import UNWRITTEN, Version, Versioned
 from app.errors import InDoubt
 from app.zookeeper import client as zk
 from homework import register as answer
+from homework.grading.submission import separate_copy
 
 _RETRY_PAUSE_S = 0.02  # a pause after too few replies, because an immediate retry would fail too
 _EMPTY = "%"
@@ -27,7 +28,7 @@ class Register(ours.Register):
         self._deadline = zk.Deadline(self._timeout_s)
         self._version = UNWRITTEN.version  # of the write in progress, for the nemesis
         replicas: Any = SimpleNamespace(count=self.count, read=self.texts, write=self.set_texts)
-        self._answer = answer.Register(replicas)
+        self._answer = separate_copy(answer).Register(replicas)  # clients share no memory
 
     def create(self) -> bool:
         """Create the replicas with empty contents."""

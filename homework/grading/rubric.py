@@ -31,6 +31,13 @@ CREDIT: dict[FunctionStatus, Fraction] = {
 }
 # The functions that the test cases found safe. Only they take part in the simulation and the demo.
 _SAFE: tuple[FunctionStatus, ...] = ("passed", "wasteful", "skips the decision")
+MAY_GIVE_MORE = (
+    "Your instructor's grading (collect) tests each function separately, and may give more points."
+)
+WAITING = (
+    "The simulation and the demo wait until all functions pass their test cases, because this handout has no "
+    f"reference solution. {MAY_GIVE_MORE}"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +125,14 @@ def scored(
         counterexample=next(violations, None),
         is_final=len(runs) >= step_count - 1 or not _remaining(functions, runs),
     )
+
+
+def without_reference(result: Result) -> Result:
+    """End the grading after the test cases if a function is unsafe, because nothing can replace it."""
+    if result.load_error or len(_remaining(result.functions, ())) == len(result.functions):
+        return result
+    later = [step.model_copy(update={"message": WAITING}) for step in result.steps[1:]]
+    return result.model_copy(update={"steps": (result.steps[0], *later), "is_final": True})
 
 
 def _credits(function: FunctionResult, runs: Sequence[Run], weights: Weights) -> list[Fraction]:

@@ -1,6 +1,8 @@
 """This package tests the homework with correct solutions and typical wrong ones."""
 
 from homework.grading.case_runner import check_functions
+from homework.grading.grader import run_cases
+from proof.mutants import TOP
 from tests.homework import (
     causal_answers,
     eventual_answers,
@@ -39,6 +41,11 @@ def handed_in(answer, folder):
 def complaints(name, file):
     """Return the first grading step's message for each function. A correct function has an empty one."""
     return [function.message for function in check_functions(name, file)]
+
+
+def case_failures(name, file, workdir=TOP):
+    """Return the same messages as ``complaints``, from the grader's separate processes."""
+    return [function.message for function in run_cases(name, file, workdir)]
 
 
 def first_complaint(name, file):

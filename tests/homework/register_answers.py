@@ -47,7 +47,7 @@ class Register:
                 return
             answers = self.ask()
 """
-# This solution passes the test cases, because they have no concurrent writes.
+# Only concurrent writes show this mistake.
 BY_NUMBER_ALONE = (
     RIGHT.replace("max(answers.values())[0]\n", "max(answers.values(), key=lambda one: one[0][0])[0]\n")
     .replace("if held < offered}", "if held[0] < offered[0]}")
@@ -141,4 +141,4 @@ class Register(Register):
 class Register(Register):
     def are_enough(self, answers): return True
 """
-WRONG = mistakes(RIGHT, _WRONG)
+WRONG = mistakes(RIGHT, _WRONG) | {"the number alone orders the writes": (BY_NUMBER_ALONE, "nearly correct")}

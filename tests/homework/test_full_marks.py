@@ -38,14 +38,25 @@ def test_the_later_steps_run_the_safe_functions_with_the_reference_for_the_other
     assert process.stdout.splitlines()[-1] == "SCORE 59 of 100", process.stdout + process.stderr
 
 
-@pytest.mark.parametrize(
-    ("name", "answer", "score"),
-    [("eventual", eventual_answers.SWALLOWS, 75), ("register", register_answers.BY_NUMBER_ALONE, 50)],
-    ids=["eventual", "register"],
-)
-def test_the_simulation_finds_fault_only_bugs_and_draws_a_timeline(name, answer, score, tmp_path):
-    process = graded(name, answer, tmp_path)
-    assert process.stdout.splitlines()[-1] == f"SCORE {score} of 100", process.stdout + process.stderr
+def test_the_clients_of_a_simulated_register_share_no_module(tmp_path):
+    answer = f"""{register_answers.RIGHT}
+CLIENTS = []
+class Register(Register):
+    def __init__(self, replicas):
+        super().__init__(replicas)
+        CLIENTS.append(self)
+    def ask(self):
+        assert CLIENTS == [self]
+        return super().ask()
+"""
+    copy_with_submission("register", handed_in(answer, tmp_path), tmp_path / "copy")
+    replace_reference("register", tmp_path / "copy")
+    assert run_demo("register", tmp_path / "copy").failure == ""
+
+
+def test_the_simulation_finds_fault_only_bugs_and_draws_a_timeline(tmp_path):
+    process = graded("eventual", eventual_answers.SWALLOWS, tmp_path)
+    assert process.stdout.splitlines()[-1] == "SCORE 75 of 100", process.stdout + process.stderr
     assert process.returncode == 1
     assert (tmp_path / "homework-results.html").exists()
 

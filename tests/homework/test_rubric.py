@@ -7,7 +7,7 @@ import pytest
 from homework.grading.case_runner import check_functions
 from homework.grading.console import report
 from homework.grading.result import FunctionResult, Result
-from homework.grading.rubric import Run, scored
+from homework.grading.rubric import WAITING, Run, scored, without_reference
 from homework.instructor.batch_grading import Outcome
 from homework.instructor.grade_export import feedback_files
 from homework.instructor.submissions import Task
@@ -125,3 +125,15 @@ def test_a_step_that_passed_says_which_function_earns_none_of_its_points():
     simulation = scored("eventual", functions, [Run(), Run()]).steps[1]
     assert simulation.status == "passed"
     assert simulation.message.endswith("newer failed an earlier step, so it earns none of these points.")
+
+
+def test_without_a_reference_the_later_steps_wait_for_all_functions():
+    rows = [FunctionResult(name="a", status="passed"), FunctionResult(name="b", status="unwritten")]
+    result = without_reference(scored("eventual", rows, []))
+    assert (result.score, result.is_final) == (25, True)
+    assert [(step.status, step.message) for step in result.steps[1:]] == [("not run", WAITING)] * 2
+
+
+def test_without_a_reference_safe_functions_go_on_to_the_simulation():
+    rows = [FunctionResult(name="a", status="passed"), FunctionResult(name="b", status="wasteful")]
+    assert not without_reference(scored("eventual", rows, [])).is_final

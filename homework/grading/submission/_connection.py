@@ -5,12 +5,17 @@ from contextlib import nullcontext
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import homework
-from homework.grading.submission._loader import load_submission
+from homework.grading.process_limits import limit_run
+from homework.grading.submission._loader import load_submission, loaded_files
 from homework.grading.submission._reference import use_reference
 from homework.grading.submission._streams import own_streams
+from homework.grading.submission.simulated_time import simulated_time
+
+_LOAD = "__load_again__"
 
 
 def connected_modules(name: str) -> tuple[str, str]:
@@ -41,14 +46,16 @@ def adapted_functions(
     """
     module_name, adapter = connected_modules(name)
 
-    def load() -> Any:
+    def load(as_name: str = module_name) -> Any:
         own_folder = Path(folder) if folder else None
-        with own_streams(quiet=True) if quiet else nullcontext():
-            module = load_submission(Path(file), module_name=module_name, folder=own_folder)
+        with own_streams(quiet=True) if quiet else nullcontext(), simulated_time():
+            module = load_submission(Path(file), module_name=as_name, folder=own_folder)
         if quiet:
             vars(module)["print"] = lambda *_, **__: None
+        vars(module)[_LOAD] = load
         return module
 
+    limit_run(loaded_files)
     unchanged = load() if replaced and as_submitted else None
     submission = vars(homework)[name] = load()
     use_reference(vars(submission), name, replaced)
@@ -56,6 +63,11 @@ def adapted_functions(
         vars(submission).update({function: getattr(unchanged, function) for function in as_submitted})
     source = import_module(adapter) if find_spec(adapter) else submission
     return {function: getattr(source, function) for function in functions}
+
+
+def separate_copy(submission: ModuleType) -> Any:
+    """Load the submission of :func:`adapted_functions` again, for a client that shares no state with it."""
+    return vars(submission)[_LOAD]("answer")
 
 
 def connecting_code(*arguments: object, **options: object) -> str:
