@@ -47,7 +47,7 @@ class TestALiveDemo:
             yield tab
 
     def test_prints_the_same_in_a_tab_as_in_a_terminal(self, demo, tab):
-        terminal = python("-m", "lab", "demo", demo, "--simulated", "--seed", "7").stdout
+        terminal = python("-m", "lab", "tour", demo, "--simulated", "--seed", "7").stdout
         assert text(tab) == ABOUT_THE_SCRIPT.sub("", terminal)
         assert tab.locator("#verdict").text_content() == terminal.splitlines()[-1]
         assert f"\n{tab.locator('#notes').text_content()}\nVERDICT " in terminal

@@ -33,7 +33,7 @@ def test_lab_demo_starts_zookeeper_runs_the_demo_and_cleans_up(tmp_path):
     history = tmp_path / "history.jsonl"
     with tempfile.TemporaryDirectory(prefix="demos-test-") as folder:
         options = ("--acts", LAST_ACT["easy"], "--operations", "40", "--seed", "3", "--history", history)
-        process = python("-m", "lab", "demo", "easy", *options, env=surroundings() | {"TMPDIR": folder})
+        process = python("-m", "lab", "tour", "easy", *options, env=surroundings() | {"TMPDIR": folder})
         assert process.returncode == 0, process.stdout + process.stderr
         assert process.stdout.splitlines()[-1].startswith("VERDICT held: "), process.stdout
         assert "three ZooKeeper servers" in process.stderr  # it reports where the servers come from
