@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 VERDICT = "#verdict:not(:empty)"
 # A terminal says that the tour has run in place of the script. The site offers the tour as a tour.
-ABOUT_THE_SCRIPT = re.compile(r"\Atour: .*\n|^This was the tour\..*\n.*\n  .*\n", re.M)
+SOURCE_LINE = re.compile(r"\Atour: .*\n")
 
 
 @pytest.fixture
@@ -48,7 +48,7 @@ class TestALiveDemo:
 
     def test_prints_the_same_in_a_tab_as_in_a_terminal(self, demo, tab):
         terminal = python("-m", "lab", "tour", demo, "--simulated", "--seed", "7").stdout
-        assert text(tab) == ABOUT_THE_SCRIPT.sub("", terminal)
+        assert text(tab) == SOURCE_LINE.sub("", terminal)
         assert tab.locator("#verdict").text_content() == terminal.splitlines()[-1]
         assert f"\n{tab.locator('#notes').text_content()}\nVERDICT " in terminal
         assert tab.frame_locator("#timeline").locator("h1").text_content()

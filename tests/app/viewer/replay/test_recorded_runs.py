@@ -298,7 +298,7 @@ def test_write_back_is_one_arrow_with_its_requests_and_its_line_of_code():
     exchange = part["exchanges"][str(write_back["exchange"])]
     assert "back to replica 1" in exchange["title"]
     assert "/replica_1" in exchange["requests"][0][0]
-    assert "Register.propagate" in [data["sources"][index]["function"] for index in exchange["sources"]]
+    assert "Register.read" in [data["sources"][index]["function"] for index in exchange["sources"]]
 
 
 def test_naive_backup_ends_with_the_request_that_was_refused():
