@@ -120,10 +120,11 @@ def _is_worksheet(
         return True
     if len(words) != 1 or not participants or re.fullmatch(r"[a-z]{1,3}\W*", min(words)):
         return False
+    numbers = {found[2] for found in identifiers}
     # A group's number is no participant's, but each language has "Last modified (...)" twice.
     stems = [re.split("[(\uff08]", text)[0] for text in headings if re.search(r"\D{4}[)\uff09]$", text)]
-    known = {found[2] for found in identifiers} & {*participants}
-    return 2 * len(known) > len(participants) or len(set(stems)) < len(stems)
+    is_proven = 2 * len(numbers & {*participants}) > len(participants) or len(set(stems)) < len(stems)
+    return is_proven and len(numbers) == len(identifiers)
 
 
 def columns_called(wanted: str, headings: Sequence[str]) -> list[int]:

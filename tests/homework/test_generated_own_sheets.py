@@ -6,9 +6,12 @@ import pytest
 
 from tests.homework.generated_courses import EXPORTS, FORMATS, MOODLE, generated_course, graded
 
+# Pairs who share a name, mirrored names on Canvas, and a column of teams that resembles Moodle's identifiers.
+RARE_SEEDS = (1428, 4723, 1905, 2857, 4572)
+
 
 def test_every_grade_is_right_at_once_or_after_the_advice():
-    outcomes = {seed: graded(generated_course(seed)) for seed in range(100)}
+    outcomes = {seed: graded(generated_course(seed)) for seed in (*range(100), *RARE_SEEDS)}
     assert [seed for seed, (_, _, outcome) in outcomes.items() if outcome != "right"] == []
     assert sum(not is_renamed for _, is_renamed, _ in outcomes.values()) > 60
 
