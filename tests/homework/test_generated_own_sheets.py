@@ -6,8 +6,8 @@ import pytest
 
 from tests.homework.generated_courses import EXPORTS, FORMATS, MOODLE, generated_course, graded
 
-# Pairs who share a name, mirrored names on Canvas, and a column of teams that resembles Moodle's identifiers.
-RARE_SEEDS = (1428, 4723, 1905, 2857, 4572)
+# Pairs who share a name, mirrored names, and a column of teams that resembles Moodle's identifiers.
+RARE_SEEDS = (1428, 4723, 1905, 2857, 2021, 4572)
 
 
 def test_every_grade_is_right_at_once_or_after_the_advice():
