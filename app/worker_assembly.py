@@ -51,7 +51,7 @@ class Pod:
     @cached_property
     def site(self) -> Any:
         """The WSGI application. It is built on first use, because that takes some time."""
-        more = self._classroom.routes(self.worker) if self._classroom else ()
+        more = self._classroom.routes(self.worker, self._events) if self._classroom else ()
         return create_app(self.worker, self._events, self._tail, more)
 
 

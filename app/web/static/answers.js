@@ -1,18 +1,22 @@
 // The answers to the lesson's question: a student's own choice with its feedback and score, and a class's votes as bars.
 
-import { click, found, h, page, post, put, say } from "./dom.js";
+import { click, found, h, page, post, put, say, undone } from "./dom.js";
 
 const TAKEN = "lesson answers"; // by step, as long as this tab lives
 const LETTERS = "ABCD";
 
 const rightOf = ({ answers }) => answers.findIndex(([, unless]) => !unless);
 
+/** An address in parts that each stay on one line if they fit. A part that is too long breaks after a dot or a hyphen. */
+const addressParts = (address) => address.split(/(?<=\/\/)|(?<![:/])(?=\/)/)
+  .map((part) => h("span", {}, ...part.split(/(?<=\.)/).flatMap((word) => [word, h("wbr")])));
+
 export class Answers {
   constructor() {
     this.ballot = null;
     this.taken = JSON.parse(sessionStorage.getItem(TAKEN) ?? "{}");
-    click("votes-show", () => this.order("show"));
-    click("votes-again", () => this.order("again"));
+    click("votes-show", () => this.isOrdering || this.order("show"));
+    click("votes-again", () => this.isOrdering || this.order("again"));
     click("votes-enlarge", () => found("join").showModal());
     click("join", () => found("join").close());
     click("others", () => (found("answers").hidden = !found("answers").hidden));
@@ -27,8 +31,21 @@ export class Answers {
     else this.tell();
   }
 
+  /** Whether the master has done it. The buttons rest meanwhile, because a repeated "again" would skip a round. */
   async order(what) {
-    await post("/lesson/ballot", { page, what }).catch((error) => say("votes-said", error.message));
+    this.isOrdering = true;
+    try {
+      const [, step] = this.shown;
+      const known = this.ballot;
+      const ballot = await post("/lesson/ballot", { page, what, step });
+      if (this.ballot === known) this.take(ballot);
+      return true;
+    } catch (error) {
+      say("votes-said", undone(error));
+      return false;
+    } finally {
+      this.isOrdering = false;
+    }
   }
 
   /** Whether no class votes. A class must not see the right answer before its last round. */
@@ -89,8 +106,9 @@ export class Answers {
     const code = found("votes-code");
     found("votes-enlarge").hidden = found("votes-address").hidden = !url;
     for (const image of [code, found("join-code")]) if (url && !image.src) image.src = "vote/code.svg";
-    for (const id of ["votes-address", "join-address"]) say(id, url ? `${url}/vote` : "");
-    const withCounts = this.asked || (this.explained && chosen > 0);
+    if (url !== this.url) for (const id of ["votes-address", "join-address"]) put(id, ...(url ? addressParts(`${url}/vote`) : []));
+    this.url = url;
+    const withCounts = (this.asked && !this.alone) || (this.explained && chosen > 0);
     const most = Math.max(1, ...(counts ?? []), ...first);
     [...found("answers").children].forEach((one, number) => {
       const [now, before] = [counts?.[number], first[number]];

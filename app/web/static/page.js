@@ -8,6 +8,7 @@ import { Lesson } from "./lesson.js";
 import { Logs } from "./logs.js";
 import { Pods } from "./pods.js";
 import { ask, convicted, dial, load, resumeLoad, showBench, showObject, wireQuorum } from "./quorum.js";
+import { ignoreSecondClicks } from "./second_click.js";
 import { Stream } from "./stream.js";
 import { Strip } from "./strip.js";
 
@@ -24,9 +25,18 @@ let fading;
 
 const here = () => `Connected to the master, ${shortName(master)}`;
 
-function connected(words) {
+/** How long there was no master, in ms, if that is known. A master that is cut off keeps its connection to this page. */
+function failoverTime(former, events) {
+  const terms = events.filter(({ kind }) => kind === "leader");
+  const tookOver = terms.findLast(({ pod }, at) => pod === master && terms[at - 1]?.pod === former)?.at;
+  const harm = faults.harms.get(former);
+  const began = ["cut", "crash"].includes(harm?.fault) ? harm.at : lostAt && strip.lost;
+  return began && began < tookOver ? tookOver - began : null;
+}
+
+function connected(words, awayMs = lostAt && Date.now() - lostAt) {
   document.body.classList.remove("lost");
-  const away = lostAt ? ` (after ${((Date.now() - lostAt) / 1000).toFixed(1)} s)` : "";
+  const away = awayMs ? ` (after ${(awayMs / 1000).toFixed(1)} s)` : "";
   lostAt = null;
   say("connection", words + away);
   job.pictured = ""; // its pictures may have been lost on the way
@@ -59,13 +69,15 @@ const stream = new Stream({
     showObject(all.object);
     showTrail(all.trail, master);
     strip.reset(all, before === master);
-    faults.show(all.classroom?.harms);
     const changed = before && before !== master;
+    const withoutMaster = changed ? failoverTime(before, all.strip) : null;
+    faults.show(all.classroom?.harms);
     if (changed) resumeLoad();
     lesson.take(all.classroom?.lesson);
     lesson.answers.take(all.classroom?.ballot);
     showRegisters(all.classroom?.bench);
-    connected(changed ? `Failover: ${shortName(master)} is the new master` : here());
+    if (changed) connected(`Failover: ${shortName(master)} is the new master`, withoutMaster);
+    else connected(here());
   },
   resumed() {
     strip.lost = 0;
@@ -116,6 +128,7 @@ document.addEventListener("keydown", ({ key }) => key === "Escape" && fill(null)
 
 // Where a class may only look: `make lab OPTIONS=--share`.
 document.documentElement.classList.toggle("look", location.search === "?look");
+ignoreSecondClicks();
 wireConfiguration();
 wireQuorum();
 const lesson = new Lesson({ pods, faults, ask, convicted, dial, load });

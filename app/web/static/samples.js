@@ -1,8 +1,9 @@
 // Something to send where no file is at hand, made here; and a chunk_size that gives every pod its tasks.
 
-import { post, say, until, why } from "./dom.js";
+import { post, say, why } from "./dom.js";
 
 const TASKS = 50; // ten for each of five pods: seen as colours, and over in seconds
+const LARGEST_CHUNK = 1_000_000; // that the master accepts
 const WIDTH = 1500;
 const HEIGHT = 1000;
 const LINES = 3_000;
@@ -36,15 +37,17 @@ export function sampleText() {
   return new File([Array.from({ length: LINES }, (_, number) => `${line(number)}\n`).join("")], "words.txt");
 }
 
-/** Publish what cuts this file into some fifty tasks, and wait until the master's copy has it. */
-export async function share(file, kind, master) {
+/** The chunk_size that cuts this file into some fifty tasks; 0 if the file can't be read here. */
+export async function chunkSizeFor(file, kind) {
   const rows = await (kind === "equalize" ? heightOf(file) : linesOf(file)).catch(() => 0); // it was edited since
-  if (!rows) return;
-  const size = Math.max(1, Math.ceil(rows / TASKS));
+  return Math.min(Math.ceil(rows / TASKS), LARGEST_CHUNK);
+}
+
+/** Publishes the chunk_size of an upload that was stored. */
+export async function share(size, name) {
   try {
-    const { config_version: version } = await post("/config", { chunk_size: size });
-    say("config-said", `Published chunk_size ${size} for ${file.name}`);
-    await until(() => master()?.config_version >= version);
+    await post("/config", { chunk_size: size });
+    say("config-said", `Published chunk_size ${size} for ${name}`);
   } catch (error) {
     say("config-said", `chunk_size may not have changed: ${why(error)}`);
   }

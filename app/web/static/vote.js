@@ -1,6 +1,7 @@
 // A phone's page: the question, its answers, and whether one's own is counted. Nobody's name, nobody's address.
 
 import { below, found, h, newKey, pause, say } from "./dom.js";
+import { ignoreSecondClicks } from "./second_click.js";
 
 const AGAIN_MS = 1_000;
 const SILENCE_MS = 25_000; // the master gives a sign of life every ten seconds
@@ -115,6 +116,7 @@ function connect() {
   });
 }
 
+ignoreSecondClicks();
 addEventListener("storage", () => now.id && show());
 
 // A browser gives up for good where something answered, and not with events: a master that is about to end.

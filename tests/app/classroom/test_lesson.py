@@ -1,4 +1,6 @@
-"""This test checks how the master tracks which page controls the lesson."""
+"""These tests check how the master tracks which page controls the lesson."""
+
+from contextlib import closing
 
 import eventlet
 import pytest
@@ -23,6 +25,24 @@ def test_a_silent_page_loses_its_lease_and_listeners_are_notified(tmp_path, monk
 
     assert not updates.get(timeout=10)
 
-    assert current.view == {"page": "0123abcd", "held": False, **PLACE}
+    assert current.view == {"page": "0123abcd", "held": False, "asking": True, **PLACE}
     current.move({"page": "4567cdef", **PLACE})
     current.close()
+
+
+@pytest.fixture
+def lesson(tmp_path):
+    with closing(lesson_position.Lesson(EventLog(tmp_path / "page.json", print), lambda: None)) as lesson:
+        yield lesson
+
+
+@pytest.mark.parametrize(("how", "is_asking"), [("away", True), ("leave", False)])
+def test_only_closing_the_lesson_withdraws_its_question(lesson, how, is_asking):
+    position = lesson.move({"page": "0123abcd", **PLACE, how: True})
+    assert (position["held"], position["asking"]) == (False, is_asking)
+
+
+def test_a_renewal_does_not_undo_the_move_of_a_page_that_has_left_since(lesson):
+    lesson.move({"page": "4567cdef", **PLACE, "away": True})
+    with pytest.raises(BadRequest, match="another page"):
+        lesson.move({"page": "0123abcd", "step": 0, "clicks": 0, "renew": True})

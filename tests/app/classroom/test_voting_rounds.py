@@ -23,7 +23,7 @@ def event_log_with(**kept):
 
 @pytest.fixture
 def position():
-    return {"page": "0123abcd", "held": True, "step": 0, "clicks": 0}
+    return {"page": "0123abcd", "held": True, "asking": True, "step": 0, "clicks": 0}
 
 
 @pytest.fixture
@@ -62,6 +62,31 @@ def test_phones_learn_the_right_answer_only_with_the_explanation(voting, positio
     assert len(LESSON[0]["answers"][voting.asked["right"]]) == 1
 
 
+def test_voting_stays_closed_when_a_step_is_repeated(voting, position):
+    for position["clicks"] in (1, 0):
+        voting.lesson_moved()
+    assert not voting.asked["open"]
+    voting.advance("again")
+    assert voting.asked["open"]
+
+
+def test_a_delayed_request_does_not_close_the_next_question(voting):
+    with pytest.raises(BadRequest, match="another step"):
+        voting.advance("show", step=1)
+    assert voting.asked["open"]
+
+
+def test_a_lesson_stored_by_release_18_6_goes_on_with_its_votes():
+    position = {"page": "0123abcd", "held": True, "step": 1, "clicks": 0}
+    ballot = {"step": 1, "round": 1, "votes": {VOTER: 3}, "shown": False, "first": [], "token": "t"}
+    event_log = event_log_with(lesson=position, ballot=ballot | {"sequences": {VOTER: 7}})
+    lesson = Lesson(event_log, lambda: None)
+    lesson.close()
+    voting = Voting(event_log, lambda: lesson.view, lambda: None)
+    voting.vote("1.1", "b" * 16, "3", "t")
+    assert voting.view["chosen"] == 2
+
+
 def test_a_ballot_stored_by_release_12_0_keeps_its_votes(position):
     stored = {"step": 0, "round": 2, "votes": {VOTER: 3}, "shown": False, "first": [1, 0, 0, 0]}
     voting = Voting(event_log_with(ballot=stored), lambda: position, lambda: None)
@@ -82,7 +107,7 @@ def test_a_stored_position_that_this_lesson_lacks_restarts_the_lesson(position, 
 def test_only_one_demo_runs_at_a_time(position):
     finished = Event()
     room = Classroom.__new__(Classroom)  # the constructor opens sockets
-    room._demo_is_running = False
+    room._demo_is_running, room._require_term = False, lambda: None
     room._lesson = SimpleNamespace(view=position, play=lambda: finished.wait(30))
 
     def play():

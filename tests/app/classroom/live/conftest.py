@@ -28,6 +28,6 @@ def healed(cluster_of_five):
         order = {"pod": worker.pod, "fault": "heal", "page": PAGE}
         with suppress(httpx.TransportError):  # it was killed: the next test starts it again
             cluster_of_five.http.post(f"{worker.url}/faults/own", json=order)
-            # Only the master accepts this request, and only while a page is open.
-            free = {"page": PAGE, "step": 0, "clicks": 0, "take": True, "leave": True}
-            cluster_of_five.http.post(f"{worker.url}/lesson", json=free)
+            for step in (1, 0):  # only the master accepts this; another step discards the votes
+                free = {"page": PAGE, "step": step, "clicks": 0, "take": True, "leave": True}
+                cluster_of_five.http.post(f"{worker.url}/lesson", json=free)

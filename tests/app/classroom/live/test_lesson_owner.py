@@ -1,0 +1,112 @@
+"""These tests check that the lesson's step and votes outlive a duplicated, hidden or reloaded tab."""
+
+import json
+
+import pytest
+
+from app.lesson.questions import LESSON
+from tests.app.classroom.live.conftest import PAGE
+from tests.app.classroom.live.test_feedback import go
+from tests.app.classroom.live.test_lesson import did
+from tests.app.classroom.live.test_one_lesson import runs
+from tests.app.web.page.conftest import Tab
+
+pytestmark = pytest.mark.slow
+
+# Runs the timers of a hidden tab at once, so that the page gives its event stream back.
+HIDE = """() => {
+    const later = setTimeout;
+    Object.defineProperty(document, "hidden", { value: true });
+    window.setTimeout = (act) => act();
+    document.dispatchEvent(new Event("visibilitychange"));
+    window.setTimeout = later;
+}"""
+
+
+def vote(cluster, ballot="1.1", voter="a"):
+    """Send a vote for the first answer, and return the response's status."""
+    fields = {"ballot": ballot, "voter": voter * 16, "answer": 0}
+    return cluster.http.post(f"{cluster.master_url()}/vote", params=fields).status_code
+
+
+@pytest.fixture
+def instructor(tab, cluster):
+    """A page at the second step, which has one vote."""
+    runs(tab)
+    go(tab, "#lesson-next")
+    assert vote(cluster) == 200
+    tab.says("#votes-said", "1 vote")
+    return tab
+
+
+def test_a_duplicated_tab_only_watches(instructor):
+    storage = instructor.page.evaluate("({ ...sessionStorage })")
+    duplicate = Tab(instructor.page.context.new_page(), instructor.url)
+    duplicate.page.add_init_script(f"Object.assign(sessionStorage, {json.dumps(storage)})")
+    duplicate.open()
+    duplicate.says("#lesson-words", "Another page controls the lesson")
+
+    go(instructor, "#lesson-next")
+
+    duplicate.says("#lesson-title", "3 of 9")
+
+
+def test_another_browser_that_took_control_keeps_the_step_and_the_votes_after_a_reload(instructor, tab_of):
+    other = tab_of()
+    other.press("#lesson-open")
+    go(other, "#lesson-do")
+    other.page.evaluate("localStorage.clear()")
+
+    with other.page.expect_response(lambda response: response.url.endswith("/lesson") and is_claim(response)):
+        other.page.reload()
+
+    other.says("#lesson-title", "2 of 9")
+    other.says("#votes-said", "1 vote")
+    assert other.page.is_enabled("#lesson-next")
+    instructor.says("#lesson-words", "Another page controls the lesson")
+
+
+def is_claim(response):
+    return response.request.method == "POST" and "away" not in response.request.post_data
+
+
+def test_a_new_master_counts_a_vote_while_the_only_tab_is_hidden(instructor, cluster, tab_of):
+    instructor.page.evaluate(HIDE)
+    cluster.kill(old := cluster.who("master"))
+    cluster.new_master(other_than=old)
+    phone = tab_of(f"{instructor.url}/vote", blank=True)
+    phone.page.goto(phone.url)
+    phone.says("#ask", LESSON[1]["ask"])
+
+    phone.press("#answers button")
+
+    phone.says("#said", "A is counted")
+    instructor.page.reload()
+    instructor.says("#votes-said", "2 votes")
+
+
+def test_voting_closes_before_the_first_action_and_stays_closed_after_a_reload(instructor, cluster):
+    go(instructor, "#lesson-next")
+    instructor.page.route("**/faults", lambda route: None)  # the action never ends
+    with instructor.page.expect_request("**/faults"):
+        instructor.press("#lesson-do")
+    assert vote(cluster, "2.1") == 409
+
+    with instructor.page.expect_response(
+        lambda response: response.url.endswith("/lesson") and is_claim(response)
+    ):
+        instructor.page.reload()
+
+    assert vote(cluster, "2.1") == 409
+
+
+def test_voting_stays_closed_when_the_step_is_repeated(instructor, cluster):
+    go(instructor, "#lesson-back")
+    for label in ("Why?", "Repeat", "Why?"):
+        instructor.press("#lesson-do")
+        did(instructor)
+        instructor.says("#lesson-do", label)
+    position = {"page": PAGE, "step": 0, "clicks": 0, "take": True}  # as while the repetition runs
+    assert cluster.http.post(f"{cluster.master_url()}/lesson", json=position).status_code == 200
+
+    assert vote(cluster, "0.1") == 409

@@ -1,0 +1,52 @@
+"""These tests check what the pages show and allow while the cluster has no master."""
+
+import re
+
+import pytest
+
+from tests.app.classroom.live.conftest import PAGE
+from tests.app.classroom.live.test_fault_buttons import all_alive, is_said, press
+from tests.conftest import until
+
+pytestmark = pytest.mark.slow
+
+
+def inject(cluster, fault, workers):
+    for worker in workers:
+        order = {"pod": worker.pod, "fault": fault, "page": PAGE}
+        assert cluster.http.post(f"{worker.url}/faults/own", json=order).status_code == 200
+
+
+def test_pages_that_are_loaded_while_all_pods_have_crashed_wait_and_can_heal_them(tab, tab_of, cluster):
+    first, *others = workers = sorted(cluster.workers.all, key=lambda one: one is cluster.who("master"))
+    inject(cluster, "crash", workers)
+    for worker in workers:
+        until(lambda worker=worker: "has crashed" in str(worker.unready()), worker.unready)
+    press(tab, "heal", first.pod)
+    tab.says("#fault-said", f"Healed {first.pod}")
+    phone = tab_of(f"{tab.url}/vote", blank=True)
+    phone.page.goto(phone.url)
+    phone.says("#said", "connecting")
+    tab.page.reload()
+    tab.says("#connection", "No connection to the master")
+
+    tab.page.click("#heal-all")
+
+    tab.says("#fault-said", f"Healed {others[-1].pod}")
+    tab.says("#connection", "Connected to the master")
+    all_alive(tab)
+    phone.says("#said", "Wait for the next question")
+
+
+def test_a_cut_off_master_claims_no_convergence_and_its_failover_is_timed_from_the_cut(tab, cluster):
+    old = cluster.who("master")
+    size = tab.page.text_content(".card.master dl > div:nth-child(2) dd")
+    press(tab, "cut", old.pod)
+    is_said(tab, "cut", old.pod)
+    tab.says("#config-verdict", "cannot reach ZooKeeper")
+
+    (seconds,) = re.findall(r"after (\S+) s", tab.says("#connection", "is the new master"))
+
+    assert float(seconds) > 1.5, "the session has to expire first"
+    tab.page.reload()
+    tab.says(".card.gone dl > div:nth-child(2) dd", size)
