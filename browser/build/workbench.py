@@ -38,12 +38,14 @@ class _Question(Table):
 class _Exercise(Table):
     introduction: str = ""
     question: _Question | None = None
+    first_seed: int = 1
 
 
 def exercises() -> dict[str, Any]:
     """Return the exercises of docs/guides/exercises.md and of the course modules, and their files."""
     files, listed = dict[str, dict[str, Any]](), []
-    for patch, workload, exercise in (*_documented_exercises(), *_module_exercises()):
+    found, settings = [*_documented_exercises(), *_module_exercises()], _settings()
+    for patch, workload, exercise in found:
         with TemporaryDirectory() as workdir:
             tree = copy_source_tree(Path(workdir), ["app", "docs/examples"])
             paths = apply(patch, tree)
@@ -61,7 +63,8 @@ def exercises() -> dict[str, Any]:
             for hunk in diff_hunks(original, changed)
         ]
         change = {"path": path, "world": workload, "text": changed, "diff": diff}
-        listed.append({"name": patch.stem, **exercise, **change})
+        first_seed = settings.get(patch.stem, _Exercise()).first_seed
+        listed.append({"name": patch.stem, "first_seed": first_seed, **exercise, **change})
     return {"files": files, "exercises": listed}
 
 
@@ -124,15 +127,22 @@ def _enclosing_name(lines: list[str]) -> str:
     return ".".join(names)
 
 
+def _settings() -> dict[str, _Exercise]:
+    """Return the tables of exercises.toml by patch. A course module's patch can have only ``first_seed``."""
+    file = COURSE / "exercises.toml"
+    settings = read_toml(file, dict[str, _Exercise])
+    for name, table in settings.items():
+        if name not in EXERCISES and table.model_fields_set != {"first_seed"}:
+            raise TomlError(file, f"there is no exercise {name!r}: choose from {', '.join(EXERCISES)}")
+    return settings
+
+
 def _documented_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
     """Yield the patch, the workload and the texts of each exercise in docs/guides/exercises.md."""
     page = TOP / "docs/guides/exercises.md"
     if not page.is_file():
         return
-    file = COURSE / "exercises.toml"
-    settings = read_toml(file, dict[str, _Exercise])
-    if unknown := [name for name in settings if name not in EXERCISES]:
-        raise TomlError(file, f"there is no exercise {unknown[0]!r}: choose from {', '.join(EXERCISES)}")
+    settings = _settings()
     sections = re.findall(
         r"^## \d+\. ([^\n]+)(.+?)(?=^## |\Z)", page.read_text(encoding="utf-8"), re.M | re.S
     )

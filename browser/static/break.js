@@ -7,9 +7,10 @@ import { showDiff } from "./diff.js";
 import { byId, element, showTextChanged } from "./dom.js";
 import { Editor } from "./editor.js";
 import { fillFromAddress, showNotice } from "./notices.js";
-import { saveProgress } from "./progress.js";
+import { readAnswer, saveProgress } from "./progress.js";
 import { showQuestion } from "./question.js";
 import { switches } from "./run.js";
+import { onStorageChange } from "./storage.js";
 import { WorkbenchRun, showOutcome } from "./workbench.js";
 
 const form = document.getElementById("options");
@@ -23,6 +24,7 @@ const choice = byId("choice");
 const run = new WorkbenchRun();
 let shown;
 let codeOfRun;
+let shownPrediction;
 
 choice.append(
   ...exercises.map(({ name, title }) => new Option(title, name)),
@@ -35,6 +37,14 @@ function describeCode() {
   byId("file").replaceChildren(element("span", { translate: "no" }, path), ` (${state})`);
   byId("back").textContent = exercise && editor.text === original ? "Apply the change again" : "Restore the original code";
   showTextChanged(editor.text !== codeOfRun);
+}
+
+const predictionId = () => `${shown.chapter?.id}/break/${shown.exercise?.name}`;
+
+function showPrediction() {
+  const onAnswer = () => (shownPrediction = readAnswer(predictionId()));
+  onAnswer();
+  if (shown.exercise?.question) showQuestion(byId("prediction-question"), shown.exercise.question, { id: predictionId(), onAnswer });
 }
 
 function show() {
@@ -53,9 +63,7 @@ function show() {
     byId("explanation-text").innerHTML = exercise.explanation;
     showDiff(byId("diff"), exercise.diff);
   }
-  if (exercise?.question) {
-    showQuestion(byId("prediction-question"), exercise.question, { id: `${chapter?.id}/break/${exercise.name}` });
-  }
+  showPrediction();
   editor.solutions = files[path].solutions ?? [];
   editor.set(exercise?.text ?? shown.original, shown.original);
   describeCode();
@@ -71,7 +79,7 @@ function start(scenario) {
   describeCode();
   const order = scenario
     ? { act: "browser.runtime.workbench:run_scenario", given: [path, code, scenario.script, scenario.seed] }
-    : { act: "browser.runtime.workbench:search", given: [path, code, world, Number(form.elements.seeds.value)] };
+    : { act: "browser.runtime.workbench:search", given: [path, code, world, exercise?.first_seed ?? 1, Number(form.elements.seeds.value)] };
   byId("explanation").hidden = true;
   if (scenario) showOutcome();
   else showOutcome("", "Searching for a small run that breaks the guarantee …", "This can take a few minutes. You can stop it at any time.");
@@ -82,6 +90,8 @@ function start(scenario) {
         showOutcome("bad", "✗ The checker found a violation", sentence);
         byId("explanation").hidden = !(exercise?.explanation && code === exercise.text && (scenario || !exercise.scenario));
         if (chapter && !chapter.levels.length) saveProgress(chapter.id, "break", { done: true });
+      } else if (outcome === "held" && code === exercise?.text) {
+        showOutcome("warn", "These runs did not trigger the bug", "The change breaks the guarantee only in rare runs. Choose more seeds under “More options”.");
       } else if (outcome === "held") {
         showOutcome("good", `✓ The checker found no violation with ${code === original ? "the original" : "this"} code`, sentence);
       } else {
@@ -109,6 +119,7 @@ choice.onchange = () => {
 addEventListener("beforeunload", (event) => hasOwnEdits() && event.preventDefault());
 fillFromAddress(choice);
 show();
+onStorageChange(() => readAnswer(predictionId()) === shownPrediction || showPrediction());
 
 byId("back").onclick = () => {
   const before = editor.text;

@@ -1,10 +1,12 @@
 // This script runs a chapter's Watch and Predict pages. A page is a sequence of steps, each with its own address.
 
 import { showReplay, showScene } from "./chapter_runs.js";
-import { chapters, nextAfter, showPart } from "./course.js";
+import { confirmAction } from "./confirmation.js";
+import { chapters, nextAfter, replaceIfChanged, showPart } from "./course.js";
 import { byId, element } from "./dom.js";
 import { readAnswer, readProgress, saveAnswer, saveProgress } from "./progress.js";
 import { isAnsweredRight, showQuestion } from "./question.js";
+import { onStorageChange } from "./storage.js";
 
 /**
  * A step as browser/build/steps.py lists it. It has a scene or a recording.
@@ -31,6 +33,8 @@ const sectionIds = [...document.querySelectorAll("main > section")].map(({ id })
 
 /** Removes the run that is shown. */
 let removeRun = () => {};
+/** @type {{id: string, answer: string | null}} The step on the page, and the answer that it shows. */
+let onPage;
 
 /** @param {{id: string}} step */
 const answerId = (step) => `${chapter}/${step.id}`;
@@ -74,7 +78,7 @@ function showResults() {
   });
   if (!isQuiz) return;
   const all = results();
-  byId("result-list").replaceChildren(...all.map(({ title, address, result }) => {
+  replaceIfChanged(byId("result-list"), ...all.map(({ title, address, result }) => {
     const { style, mark, word } = marksOf(result);
     return element("li", {}, element("a", { href: address }, title, element("span", { class: `badge ${style}` }, `${mark} ${word}`)));
   }));
@@ -118,6 +122,7 @@ function showRun(step) {
       id: answerId(step),
       earlierAnswers: step.earlier_answers,
       onAnswer(answer) {
+        onPage.answer = readAnswer(answerId(step));
         if (!answer.isRestored) saveScore();
         showResults();
         onAnswer(answer);
@@ -136,6 +141,7 @@ function showStep() {
   const shown = sectionIds.find((id) => `#${id}` === location.hash) ?? fallback;
   history.replaceState(null, "", `#${shown}`);
   removeRun();
+  onPage = { id: shown, answer: readAnswer(answerId({ id: shown })) };
   for (const id of sectionIds) {
     byId(id).hidden = id !== shown;
     byId(`${id}-link`).ariaCurrent = id === shown ? "step" : null;
@@ -153,8 +159,14 @@ addEventListener("hashchange", () => {
   showStep()?.querySelector("h2")?.focus({ preventScroll: true });
   scrollTo(0, 0);
 });
-document.getElementById("answer-again")?.addEventListener("click", () => {
+onStorageChange(() => (readAnswer(answerId(onPage)) === onPage.answer ? showResults() : showStep()));
+
+function answerAgain() {
   for (const step of [...steps, ...moved]) saveAnswer(answerId(step), null);
   saveProgress(chapter, part, { done: false });
   location.hash = steps[0].id;
+}
+
+document.getElementById("answer-again")?.addEventListener("click", () => {
+  confirmAction("Answer the questions again? This erases your answers in this chapter.", "Erase my answers", answerAgain);
 });

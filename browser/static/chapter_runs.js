@@ -49,6 +49,13 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
       player.next.focus({ preventScroll: true });
     }
     if (ask) bringIntoSight();
+    else uncoverSentence();
+  }
+
+  /** On a low screen, the bar of buttons sticks to the window's edge and would cover the sentence. */
+  function uncoverSentence() {
+    const covered = player.sentences[player.step].getBoundingClientRect().bottom - (innerHeight - player.controls.offsetHeight);
+    if (covered > 0) scrollBy(0, covered);
   }
 
   /** Scrolls the page's header away if the scene needs its space. On a very low screen, the words matter most. */
@@ -68,6 +75,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
 
   const player = new ScenePlayer(container, scene, {
     onStep: update,
+    onResize: uncoverSentence,
     onNext: () => (player.isAtEnd ? location.assign(following.address) : goForward()),
   });
   player.question.classList.toggle("untold", !isAnswered);

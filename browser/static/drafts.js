@@ -1,14 +1,13 @@
-// This module keeps a student's draft of an assignment in the browser's localStorage.
+// This module keeps a student's draft of an assignment or a history in the browser's localStorage.
 //
 // It has no user interface. A page shows `draft.text`, calls `draft.save` after each edit, and calls `draft.refresh`
-// when `onStorageChange` fires. Three rules hold:
+// when `onStorageChange` (storage.js) fires. Three rules hold:
 //
 // 1. Only `save` writes. Opening a draft stores nothing, so an untouched assignment follows the site's current text.
 // 2. A tab does not overwrite stored text that it has not seen.
 // 3. If storage is blocked or full, the text stays in memory and `draft.unsaved` is true.
 
-// Several sites can share one origin, as the repositories of one owner do on GitHub Pages.
-const SITE_PATH = new URL("..", import.meta.url).pathname;
+import { SITE_PATH, readItem, writeItem } from "./storage.js";
 
 // Release 12.0 stored an assignment as soon as it was opened. These are the fingerprints of its assignments, which
 // tell such an untouched copy from a student's work.
@@ -33,54 +32,12 @@ function fingerprint(text) {
 }
 
 /**
- * Returns the stored value, or null if there is none or the browser blocks storage.
- * @param {string} key
- * @returns {string | null}
- */
-function readItem(key) {
-  try {
-    return localStorage.getItem(key);
-  } catch (error) {
-    if (error instanceof DOMException || error instanceof TypeError) return null; // TypeError: localStorage is null
-    throw error;
-  }
-}
-
-/**
- * Stores a value, or removes it if the value is null.
- * @param {string} key
- * @param {string | null} value
- * @returns {boolean} false if storage is blocked or full
- */
-function writeItem(key, value) {
-  try {
-    if (value === null) localStorage.removeItem(key);
-    else localStorage.setItem(key, value);
-    return true;
-  } catch (error) {
-    if (error instanceof DOMException || error instanceof TypeError) return false;
-    throw error;
-  }
-}
-
-/**
  * Tells whether this browser lets the page store anything.
  * @returns {boolean}
  */
 export function canStoreDrafts() {
   const key = `storage-test:${SITE_PATH}`;
   return writeItem(key, "test") && writeItem(key, null);
-}
-
-/**
- * Calls the listener whenever another tab may have changed a draft.
- * @param {() => void} listener
- */
-export function onStorageChange(listener) {
-  addEventListener("storage", listener);
-  // A page that was frozen in the background, or kept in the back/forward cache, has missed the storage events.
-  addEventListener("pageshow", listener);
-  document.addEventListener("visibilitychange", listener);
 }
 
 let hasAskedToPersist = false;

@@ -71,6 +71,7 @@ export class Game {
     this.#board = new Board(picture, { onMove: (move) => this.#tap(move), history });
     const cause = this.#faultRow.appendChild(element("button", { type: "button" }, "Cause this fault"));
     cause.onclick = () => this.#tap(this.#faults.value);
+    this.#undo.dataset.repeats = "";
     root.classList.add("game");
     root.append(this.#goal, picture, this.#status, this.controls, this.#faultRow);
   }

@@ -5,7 +5,7 @@ import { chapters, partLinks, partProgress, replaceIfChanged } from "./course.js
 import "./demos.js";
 import { byId } from "./dom.js";
 import { playFirstLevel } from "./first_level.js";
-import { hasProgress, onProgressChange, resetProgress } from "./progress.js";
+import { hasFinishedStep, hasProgress, onProgressChange, resetProgress } from "./progress.js";
 
 const canRunPython = "Suspending" in WebAssembly;
 const recordedRun = document.getElementById("opening"); // chapters.toml can choose one in place of the level
@@ -14,7 +14,8 @@ function showProgress() {
   const course = chapters.filter(({ number }) => number);
   const parts = course.flatMap((chapter) => chapter.parts.map((part) => ({ chapter, part, ...partProgress(chapter, part.id) })));
   const doneCount = parts.filter(({ done }) => done).length;
-  const hasStarted = parts.some(({ done, total }) => done || total);
+  const isBegun = (/** @type {typeof parts[0]} */ { chapter, part, done, total }) => done || total || hasFinishedStep(chapter.id, part.id);
+  const hasStarted = parts.some(isBegun);
   for (const chapter of chapters) replaceIfChanged(byId(`parts-${chapter.id}`), partLinks(chapter));
   byId("progress").hidden = !hasStarted;
   byId("reset").hidden = !hasProgress();
@@ -22,11 +23,12 @@ function showProgress() {
   Object.assign(byId("progress-bar"), { max: parts.length, value: doneCount });
 
   // A student who has skipped ahead continues there.
-  const latest = parts.findLastIndex(({ done, total }) => done || total);
+  const latest = parts.findLastIndex(isBegun);
   const needsPython = (/** @type {string} */ address) => /^(break|homework|judge)\./.test(address);
   const isOpen = (/** @type {typeof parts[0]} */ { done, part }) => !done && (canRunPython || !needsPython(part.address));
   const next = hasStarted ? (parts.slice(latest).find(isOpen) ?? parts.find(isOpen)) : undefined;
-  byId("start").textContent = next ? `Continue: ${next.chapter.title}, ${next.part.title}` : "Start the course";
+  const fromBeginning = hasStarted ? "Review the course" : "Start the course";
+  byId("start").textContent = next ? `Continue: ${next.chapter.title}, ${next.part.title}` : fromBeginning;
   // For a new visitor, the level's marked message is the only bright button.
   byId("start").classList.toggle("primary", hasProgress() || Boolean(recordedRun));
   byId("start").setAttribute("href", (next ?? parts[0]).part.address);

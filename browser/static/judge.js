@@ -1,18 +1,25 @@
 // This script runs the checker on a typed or chosen history.
 
+import { confirmAction } from "./confirmation.js";
 import { showPart } from "./course.js";
 import { byId, element, showTextChanged, watchTab } from "./dom.js";
+import { Draft } from "./drafts.js";
 import { historyDiagram } from "./history_diagram.js";
 import { findingsInOutput, modelResults, sentence } from "./model_results.js";
 import { showNotice } from "./notices.js";
 import { saveProgress } from "./progress.js";
 import { Run } from "./run.js";
+import { onStorageChange } from "./storage.js";
 
 const form = document.getElementById("options");
 const { file, history } = form.elements;
 const EXIT_USAGE = 2;
+const MAX_DRAFT_LENGTH = 100_000; // a longer history comes from a file, and would fill the storage that the assignments need
+const NOT_KEPT = "This browser has not stored your latest changes. Copy your history before you leave or reload this page.";
 let report; // only a history in the textbook's notation has one (browser/runtime/textbook_report.py)
 let checkedText;
+let checkedOptions;
+let fileText;
 
 class CheckerRun extends Run {
   hear(news) {
@@ -27,17 +34,39 @@ showPart("models", "write");
 
 // The address of an example from the chapter has its history in the fragment, which is not sent to the server.
 const linked = new URLSearchParams(location.hash.slice(1)).get("history");
-if (linked) history.value = linked;
+const draft = new Draft(`judge.html#${linked ?? ""}`, linked || history.defaultValue);
+history.value = draft.text;
 byId("first-task").hidden = Boolean(linked);
 
+function chosenOptions() {
+  return ["initial-value", "nil-reads"].filter((name) => form.elements[name].value).map((name) => `--${name}=${form.elements[name].value}`);
+}
+
+function markOldResult() {
+  showTextChanged(history.value !== checkedText || chosenOptions().join() !== checkedOptions);
+}
+
 function historyChanged() {
-  showTextChanged(history.value !== checkedText);
+  if (history.value.length <= MAX_DRAFT_LENGTH && !draft.save(history.value)) history.value = draft.text;
+  showNotice("storage", draft.unsaved ? NOT_KEPT : "");
+  markOldResult();
+}
+
+function replaceHistory(text, question) {
+  const replace = () => {
+    history.value = text;
+    fileText = history.value;
+    historyChanged();
+  };
+  if ([draft.template, fileText, text, ""].includes(history.value)) replace();
+  else confirmAction(`${question} This replaces the history that you have typed.`, "Replace my history", replace);
 }
 
 function start(order) {
   report = undefined;
   checkedText = history.value;
-  historyChanged();
+  checkedOptions = chosenOptions().join();
+  markOldResult();
   byId("summary").textContent = "";
   byId("results").replaceChildren();
   byId("full-output").hidden = false;
@@ -93,25 +122,27 @@ history.onkeydown = (event) => {
 file.onchange = async () => {
   const [chosen] = file.files;
   if (!chosen) return;
+  file.value = ""; // so that the same file can be chosen again
   if (chosen.size > 512 * 2 ** 20) {
-    file.value = "";
     showNotice("file", `${chosen.name} is larger than the limit of 512 MiB. Record a shorter run.`);
     return;
   }
   try {
-    history.value = decode(new Uint8Array(await chosen.arrayBuffer()));
+    replaceHistory(decode(new Uint8Array(await chosen.arrayBuffer())), `Open ${chosen.name}?`);
     showNotice("file", "");
   } catch {
-    history.value = file.value = "";
     showNotice("file", `${chosen.name} cannot be read as text. Save it as UTF-8, and choose it again.`);
   }
-  historyChanged();
 };
+byId("start-over").onclick = () => replaceHistory(draft.template, "Return to the example?");
 history.oninput = historyChanged;
+form.oninput = markOldResult;
+onStorageChange(() => {
+  if (draft.refresh()) history.value = draft.text;
+  markOldResult();
+});
+addEventListener("beforeunload", (event) => draft.unsaved && event.preventDefault());
 form.onsubmit = (event) => {
   event.preventDefault();
-  const options = ["initial-value", "nil-reads"]
-    .filter((name) => form.elements[name].value)
-    .map((name) => `--${name}=${form.elements[name].value}`);
-  start({ files: { "/history": history.value }, act: "browser.runtime.check_history:check_for_page", given: ["/history", options] });
+  start({ files: { "/history": history.value }, act: "browser.runtime.check_history:check_for_page", given: ["/history", chosenOptions()] });
 };

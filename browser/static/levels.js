@@ -2,14 +2,14 @@
 
 import { withNumbers } from "./board_numbers.js";
 import { coloured } from "./board_parts.js";
-import { chapters, nextAfter, partLinks, partProgress, showPart } from "./course.js";
+import { chapters, nextAfter, partLinks, partProgress, replaceIfChanged, showPart } from "./course.js";
 import { byId, element } from "./dom.js";
 import { Game } from "./game.js";
 import { moveName } from "./game_sentences.js";
 import { readAddress, writeAddress } from "./level_address.js";
 import { LevelSource, loadLevelFile } from "./level_source.js";
 import { showNotice } from "./notices.js";
-import { readProgress, saveAnswer, saveProgress } from "./progress.js";
+import { onProgressChange, readProgress, saveAnswer, saveProgress } from "./progress.js";
 
 /** @typedef {import("./level_address.js").Level} Level */
 
@@ -52,7 +52,10 @@ async function sourceOf(name) {
  */
 async function begin(name, moves, isComparison = false) {
   const request = (latestRequest = {});
-  const source = await sourceOf(name);
+  const source = await sourceOf(name).catch((error) => {
+    if (request === latestRequest) showSizes(); // the fields return to the sizes on the board
+    throw error;
+  });
   if (request !== latestRequest) return;
   const isCorrect = name === "correct";
   const previous = sources.get(variant);
@@ -105,7 +108,6 @@ function recordWin(historyText) {
   if (historyText) saveAnswer(`won/${level.id}`, historyText);
   // The part stays done if the chapter later gets another level.
   if (chapter) saveProgress(chapter.id, "break", partProgress(chapter, "break"));
-  showLevels();
 }
 
 /** @param {string} title */
@@ -113,7 +115,9 @@ function showSolved(title) {
   byId("solved-title").textContent = title;
   byId("solved").hidden = false;
   byId("level").classList.add("is-solved");
-  if (!isOpening) byId("solved-title").focus({ preventScroll: true });
+  if (isOpening) return;
+  byId("solved-title").focus({ preventScroll: true });
+  if (byId("solved-title").getBoundingClientRect().top > innerHeight * 0.8) byId("solved").scrollIntoView({ block: "nearest" });
 }
 
 function hideSolved() {
@@ -125,7 +129,7 @@ function hideSolved() {
 }
 
 function showLevels() {
-  byId("level-list").replaceChildren(...siblings.map((one, index) => {
+  replaceIfChanged(byId("level-list"), ...siblings.map((one, index) => {
     const label = `Level ${index + 1}: ${one.title}${isWon(one) ? ", won" : ""}`;
     const link = element("a", { href: `game.html?level=${one.id}`, "aria-label": label, title: label }, `${index + 1}`);
     if (isWon(one)) link.append(element("small", {}, "✓"));
@@ -188,6 +192,7 @@ byId("again").onclick = () => begin(variant, []);
 r.onchange = w.onchange = () => begin(`${r.value},${w.value}`, []);
 
 showTexts();
+onProgressChange(showLevels);
 const isPlayable = (await sourceOf(variant)).possible(asked.moves).length === asked.moves.length;
 showNotice("link", isPlayable ? asked.refusal : "This link has a move that is not possible, so the level starts afresh.");
 byId("level").hidden = false;

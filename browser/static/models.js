@@ -1,12 +1,13 @@
 // This script runs the chapter on consistency models. The build has checked its examples, so it needs no Python.
 
-import { showPart } from "./course.js";
+import { replaceIfChanged, showPart } from "./course.js";
 import { download } from "./diagnosis.js";
 import { byId, element } from "./dom.js";
 import { historyDiagram } from "./history_diagram.js";
 import { MODELS, modelResults } from "./model_results.js";
 import { showNotice } from "./notices.js";
 import { readAnswer, readProgress, saveAnswer, saveProgress } from "./progress.js";
+import { onStorageChange } from "./storage.js";
 
 /**
  * @typedef {object} Example An entry of browser/course/models.toml, as browser/build/model_examples.py completes it.
@@ -26,6 +27,8 @@ import { readAnswer, readProgress, saveAnswer, saveProgress } from "./progress.j
 const form = /** @type {HTMLFormElement} */ (byId("guess"));
 /** @type {Example[]} */
 let examples = [];
+/** @type {{example: Example, guess: string | undefined}} The example on the page, and the answer that it shows. */
+let onPage;
 
 /**
  * Returns the models that the student selected, or null if the example is unanswered.
@@ -67,7 +70,7 @@ function answer(example, guess) {
 
 /** @param {Example} current */
 function showLinks(current) {
-  byId("examples").replaceChildren(...examples.map((example, index) => {
+  replaceIfChanged(byId("examples"), ...examples.map((example, index) => {
     const [style, mark, state] = !guessFor(example) ? ["", "", ""] : isRight(example) ? ["right", "✓", ", right"] : ["wrong", "✗", ", wrong"];
     const link = element("a", { href: `#${example.id}`, class: style, "aria-label": `Example ${index + 1}${state}` }, `${index + 1}${mark}`);
     if (example === current) link.setAttribute("aria-current", "step");
@@ -135,6 +138,8 @@ function showOrigin({ level, isOwn }) {
 function show(example) {
   const diagram = historyDiagram(example.report);
   const isAnswered = guessFor(example) !== null;
+  onPage = { example, guess: guessFor(example)?.join() };
+  history.replaceState(null, "", `#${example.id}`); // Back must return to this example, even after it has been answered
   showLinks(example);
   showOrigin(example);
   byId("example-group").textContent = `${example.group} · Example ${examples.indexOf(example) + 1} of ${examples.length}`;
@@ -153,7 +158,8 @@ function show(example) {
   form.hidden = isAnswered;
   form.onsubmit = (event) => {
     event.preventDefault();
-    answer(example, new FormData(form).getAll("model").map(String));
+    // An answer that another tab has stored meanwhile stays.
+    answer(example, guessFor(example) ?? new FormData(form).getAll("model").map(String));
   };
 }
 
@@ -168,6 +174,7 @@ download(new URL("models.json", import.meta.url), (response) => response.json())
   const all = /** @type {Example[]} */ (downloaded).map(withOwnHistory);
   examples = [...all.filter(({ isOwn }) => isOwn), ...all.filter(({ isOwn }) => !isOwn)];
   showAddressed();
+  onStorageChange(() => (guessFor(onPage.example)?.join() === onPage.guess ? showLinks : show)(onPage.example));
   addEventListener("hashchange", () => {
     showAddressed();
     byId("example-title").focus({ preventScroll: true });

@@ -1,7 +1,10 @@
 // This module keeps a student's progress through the course in the browser's localStorage.
 //
 // Each part and each answer has a key of its own, so two tabs cannot overwrite each other's progress. If storage is
-// blocked or full, the progress stays in memory until the page is closed.
+// blocked or full, the progress stays in memory until the page is closed, and a notice says so.
+
+import { showNotice } from "./notices.js";
+import { SITE_PATH, onStorageChange, readItem, storedKeys, writeItem } from "./storage.js";
 
 /**
  * @typedef {object} PartProgress
@@ -10,34 +13,19 @@
  * @property {number} [total] the highest possible score
  */
 
-// Several sites can share one origin, as the repositories of one owner do on GitHub Pages.
-const PREFIX = `progress:${new URL("..", import.meta.url).pathname}:`;
+const PREFIX = `progress:${SITE_PATH}:`;
 const CHANGED = "progresschange";
+const NOT_KEPT = "This browser's storage is blocked or full, so your answers and your progress are lost when you leave this page.";
 
 /** @type {Map<string, string | null>} The values that could not be stored. */
 const unsaved = new Map();
-
-/**
- * Runs an action on localStorage.
- * @template T
- * @param {() => T} action
- * @returns {T | undefined} undefined if storage is blocked or full
- */
-function tryStorage(action) {
-  try {
-    return action();
-  } catch (error) {
-    if (error instanceof DOMException || error instanceof TypeError) return undefined; // TypeError: localStorage is null
-    throw error;
-  }
-}
 
 /**
  * @param {string} key
  * @returns {string | null}
  */
 function read(key) {
-  return (unsaved.has(key) ? unsaved.get(key) : tryStorage(() => localStorage.getItem(PREFIX + key))) ?? null;
+  return (unsaved.has(key) ? unsaved.get(key) : readItem(PREFIX + key)) ?? null;
 }
 
 /**
@@ -45,13 +33,9 @@ function read(key) {
  * @param {string | null} value null removes the key
  */
 function write(key, value) {
-  const isStored = tryStorage(() => {
-    if (value === null) localStorage.removeItem(PREFIX + key);
-    else localStorage.setItem(PREFIX + key, value);
-    return true;
-  });
-  if (isStored) unsaved.delete(key);
+  if (writeItem(PREFIX + key, value)) unsaved.delete(key);
   else unsaved.set(key, value);
+  showNotice("progress", unsaved.size ? NOT_KEPT : "");
   dispatchEvent(new Event(CHANGED));
 }
 
@@ -100,9 +84,17 @@ export function saveAnswer(questionId, answer) {
 }
 
 function usedKeys() {
-  const storedKeys = tryStorage(() => Object.keys(localStorage)) ?? [];
-  const ownKeys = storedKeys.filter((key) => key.startsWith(PREFIX)).map((key) => key.slice(PREFIX.length));
+  const ownKeys = storedKeys().filter((key) => key.startsWith(PREFIX)).map((key) => key.slice(PREFIX.length));
   return [...ownKeys, ...unsaved.keys()].filter((key) => read(key) !== null);
+}
+
+/**
+ * Tells whether the student has finished a step of a part, such as a scene of Watch.
+ * @param {string} chapterId
+ * @param {string} partId
+ */
+export function hasFinishedStep(chapterId, partId) {
+  return usedKeys().some((key) => key.startsWith(`part/${chapterId}/${partId}/`));
 }
 
 /** Tells whether there is anything that `resetProgress` would remove. */
@@ -120,6 +112,6 @@ export function resetProgress() {
  * @param {() => void} listener
  */
 export function onProgressChange(listener) {
-  // A page in the back/forward cache misses storage events, and gets "pageshow" when it returns.
-  for (const type of [CHANGED, "storage", "pageshow"]) addEventListener(type, listener);
+  addEventListener(CHANGED, listener);
+  onStorageChange(listener);
 }

@@ -61,7 +61,8 @@ function explanation(question, chosen) {
 }
 
 /**
- * Fills a container with a question. While the focus is in the question, an answer's letter also chooses the answer.
+ * Fills a container with a question. While the focus is in the question, an answer's letter also chooses the answer,
+ * if the page shows the letters.
  * @param {HTMLElement} container
  * @param {Question} question
  * @param {object} [options]
@@ -101,12 +102,26 @@ export function showQuestion(container, question, { id, earlierAnswers = [], onA
     onAnswer?.({ chosen, isRight: chosen === right, isRestored });
   }
 
-  buttons.forEach((button, index) => button.addEventListener("click", () => answer(index, false)));
+  /**
+   * Records an answer. An answer that another tab has stored meanwhile is final, and is shown instead.
+   * @param {number} index
+   */
+  function choose(index) {
+    if (!showStored()) answer(index, false);
+  }
+
+  function showStored() {
+    const stored = id ? storedIndex(question, id, earlierAnswers) : -1;
+    if (stored >= 0) answer(stored, true);
+    return stored >= 0;
+  }
+
+  buttons.forEach((button, index) => button.addEventListener("click", () => choose(index)));
   group.addEventListener("keydown", (event) => {
     const index = buttons.findIndex((_, candidate) => letter(candidate) === event.key.toUpperCase());
-    if (index >= 0 && !event.ctrlKey && !event.metaKey && !event.altKey) answer(index, false);
+    const isLetterShown = index >= 0 && marks[index].offsetParent !== null;
+    if (isLetterShown && !event.ctrlKey && !event.metaKey && !event.altKey) choose(index);
   });
   container.replaceChildren(group);
-  const stored = id ? storedIndex(question, id, earlierAnswers) : -1;
-  if (stored >= 0) answer(stored, true);
+  showStored();
 }

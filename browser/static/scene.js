@@ -41,8 +41,9 @@ export class ScenePlayer {
    * @param {object} hooks
    * @param {() => void} hooks.onStep called after each change of the step, and may change the buttons
    * @param {() => void} hooks.onNext called when the reader presses `next`
+   * @param {() => void} [hooks.onResize] called when the picture has its size
    */
-  constructor(container, scene, { onStep, onNext }) {
+  constructor(container, scene, { onStep, onNext, onResize }) {
     this.container = container;
     this.scene = scene;
     this.onStep = onStep;
@@ -53,7 +54,7 @@ export class ScenePlayer {
     this.announcement = element("p", { class: "visually-hidden", role: "status" });
     /** The place for a question, between the sentence and the buttons. */
     this.question = element("div", { class: "scene-question" });
-    this.back = element("button", { type: "button", class: "scene-back" }, "Back");
+    this.back = element("button", { type: "button", class: "scene-back", "data-repeats": "" }, "Back");
     this.next = element("button", { type: "button", class: "scene-next primary" }, "Next");
     this.counter = element("span", { class: "scene-counter muted" });
     this.controls = element("div", { class: "scene-controls" }, this.back, this.counter, this.next);
@@ -66,7 +67,10 @@ export class ScenePlayer {
     new ResizeObserver(() => {
       if (picture.clientWidth === width) return;
       width = picture.clientWidth;
-      requestAnimationFrame(() => this.#fitTallestFrame());
+      requestAnimationFrame(() => {
+        this.#fitTallestFrame();
+        onResize?.();
+      });
     }).observe(picture);
     this.back.addEventListener("click", () => this.step > 0 && this.go(this.step - 1));
     this.next.addEventListener("click", onNext);
@@ -127,6 +131,7 @@ export class ScenePlayer {
     this.announcement.textContent = this.sentences[step].textContent;
     this.counter.textContent = `${step + 1} of ${this.sentences.length}`;
     this.back.ariaDisabled = String(step === 0); // "disabled" would drop the focus
+    this.next.toggleAttribute("data-repeats", !this.isAtEnd); // at the end, it leaves the scene
     this.onStep(); // before the board is measured, because a question changes its height
     const movement = this.#draw(step, animate);
     this.#revealClauses();

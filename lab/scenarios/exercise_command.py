@@ -31,7 +31,9 @@ def run(name: str) -> NoReturn:
         f"Play the scenario of the exercise {name} on the code in this folder. A scenario always runs on "
         "simulated servers and has no workload, so only the options for output and --step have an effect."
     )
-    options = replace(parse(sys.argv[1:], program=program, claim=claim), simulated=True, protocol="full")
+    # A scenario has its own N, W and R. The code's would be refused here after the patch small_quorums.
+    given = parse(sys.argv[1:], program=program, claim=claim, sizes=(1, 1, 1))
+    options = replace(given, simulated=True, protocol="full")
     files = {"--timeline": options.timeline, "--trace": options.trace, "--history": options.history}
     try:
         for option, file in files.items():

@@ -130,12 +130,42 @@ def test_an_exception_in_a_green_thread_gives_no_green_result(page, site):
     assert re.search(r"NameError: .* \(quorum.py, line \d+\)", page.locator("#outcome").text_content())
 
 
-def test_an_exercise_of_a_course_module_breaks_its_protocol(page, site):
-    page.goto(f"{site}/break.html?exercise=commit_guesses")
+def test_every_exercise_shows_its_violation_with_the_default_settings(page, site, built_site):
+    listed = json.loads((built_site / "tab" / "exercises.json").read_bytes())["exercises"]
+    names = [exercise["name"] for exercise in listed if exercise["world"] not in user_modules()]
+    page.goto(f"{site}/break.html")
+    for name in names:
+        page.locator("#choice").select_option(name)
+        submit(page)
+        assert outcome(page) == "bad", name
+        assert page.locator("#explanation").is_visible(), name
+    assert {"small_quorums", "commit_ready_first"} <= {*names}
+
+
+def test_runs_that_miss_an_exercises_bug_are_not_shown_as_a_success(page, site):
+    page.goto(f"{site}/break.html?exercise=no_epoch_check")
+    page.get_by_text("More options").click()
+    page.locator("[name=seeds]").fill("1")
+    page.locator("#search").click()
+    assert outcome(page) == "warn"
+
+
+@pytest.mark.parametrize(
+    ("code", "message"), [("x = 1\nwhile True: pass", "near line 2"), ("x = 1\n\ndef f(:", "Line 3")]
+)
+def test_an_endless_loop_or_a_syntax_error_is_reported_with_its_line(code, message, page, site):
+    page.goto(f"{site}/break.html?exercise=no_write_back")
+    replace_code(page, code)
     submit(page)
-    assert outcome(page) == "bad"
-    page.frame_locator("#timeline").locator(".replay").wait_for()
-    assert page.locator("#explanation").is_visible()
+    assert outcome(page) == "warn"
+    assert message in page.locator("#outcome").text_content()
+
+
+def test_an_invalid_field_is_unfolded(page_without_python, site):
+    page_without_python.goto(f"{site}/break.html")
+    page_without_python.locator("[name=seeds]").evaluate("field => field.value = ''")
+    submit(page_without_python)
+    assert page_without_python.locator("[name=seeds]").is_visible()
 
 
 def test_the_chosen_exercise_and_its_prediction_survive_a_reload(page_without_python, site):

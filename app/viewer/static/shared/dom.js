@@ -89,6 +89,8 @@ export function button(label, action, iconPath) {
   const element = html("button", iconPath ? "button icon" : "button", iconPath ? icon(iconPath) : label);
   element.type = "button";
   if (iconPath) element.ariaLabel = element.title = label;
+  // A page that ignores the second click of a double click still lets a reader step and zoom quickly.
+  element.toggleAttribute("data-repeats", [ICONS.previous, ICONS.next, ICONS.zoomIn, ICONS.zoomOut].includes(iconPath ?? ""));
   element.addEventListener("click", action);
   return element;
 }

@@ -1,0 +1,144 @@
+"""These tests check that every tab shows what is stored, and that nothing is lost without a question."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.browser.pages import TIMEOUT_MS, block_python, notice
+from tests.browser.test_course import BLOCK_STORAGE, steps_of
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+TYPED = "P1: W(x)mine"
+# A page in the back/forward cache gets no storage events. A change by the page itself sends none either.
+RETURN_FROM_CACHE = """(items) => {
+  Object.assign(localStorage, items);
+  dispatchEvent(new PageTransitionEvent("pageshow", {persisted: true}));
+}"""
+
+
+@pytest.fixture
+def page(page):
+    page.emulate_media(reduced_motion="reduce")
+    return block_python(page)
+
+
+def stored(page):
+    return page.evaluate("({...localStorage})")
+
+
+def at_first_question(page, site):
+    """Open a quiz, step to its first question, and return the buttons of the answers."""
+    page.goto(f"{site}/quorum-predict.html")
+    pause = steps_of(page)[0]["scene"]["pause"]
+    page.locator(".scene-next").evaluate("(next, times) => { while (times--) next.click(); }", pause)
+    return page.locator(".answer")
+
+
+def test_an_open_quiz_shows_the_answer_of_another_tab(page, site):
+    other = block_python(page.context.new_page())
+    at_first_question(other, site)
+    at_first_question(page, site).nth(1).click()
+    assert other.locator(".answer.chosen").text_content() == page.locator(".answer.chosen").text_content()
+
+
+def test_a_tab_that_has_missed_an_answer_does_not_overwrite_it(page, site):
+    at_first_question(page, site).nth(1).click()
+    answered = stored(page)
+    page.evaluate("localStorage.clear()")
+    page.goto("about:blank")
+    answers = at_first_question(page, site)
+    page.evaluate("items => Object.assign(localStorage, items)", answered)
+    answers.nth(0).click()
+    assert stored(page) == answered
+
+
+def test_an_example_shows_the_stored_answer_when_its_page_returns_from_the_cache(page, site):
+    page.goto(f"{site}/models.html")
+    page.locator("#guess button").click()
+    score, answered = page.locator("#score").text_content(), stored(page)
+    page.locator("#again").click()
+    page.evaluate(RETURN_FROM_CACHE, answered)
+    assert page.locator("#score:visible").text_content() == score
+
+
+def test_back_returns_to_an_example_that_was_opened_without_an_address(page, site):
+    page.goto(f"{site}/models.html")
+    title = page.locator("#example-title:not(:empty)").text_content()
+    page.locator("#guess button").click()
+    page.locator("#next-example").click()
+    page.locator("#guess:visible").wait_for()
+    page.go_back()
+    expect(page.locator("#example-title")).to_have_text(title, timeout=TIMEOUT_MS)
+
+
+def test_a_letter_that_a_scene_does_not_show_gives_no_answer(page, site):
+    at_first_question(page, site).first.press("b")
+    assert stored(page) == {}
+
+
+def test_answers_are_erased_only_after_a_confirmation(page, site):
+    at_first_question(page, site).first.click()
+    answered = stored(page)
+    page.locator("#result-link").click()
+    page.locator("#answer-again").click()
+    page.get_by_role("button", name="Cancel").click()
+    assert stored(page) == answered
+
+
+def test_a_quiz_says_that_blocked_storage_keeps_no_answer(page, site):
+    page.add_init_script(BLOCK_STORAGE)
+    at_first_question(page, site).first.click()
+    assert "are lost" in notice(page, "progress")
+
+
+def test_the_course_continues_in_a_part_with_one_watched_scene(page, site):
+    page.goto(f"{site}/quorum-watch.html")
+    step = steps_of(page)[0]
+    page.goto(f"{site}/quorum-watch.html#{step['id']}")
+    page.locator(".scene-next").evaluate(
+        "(next, times) => { while (--times) next.click(); }", len(step["scene"]["steps"])
+    )
+    page.goto(f"{site}/index.html")
+    assert page.locator("#start", has_text="Continue").get_attribute("href") == "quorum-watch.html"
+
+
+@pytest.fixture
+def typed_history(page, site):
+    """The checker's text field, into which a history has been typed."""
+    page.goto(f"{site}/judge.html")
+    page.wait_for_function("() => document.getElementById('options').onsubmit")
+    page.locator("textarea").fill(TYPED)
+    return page.locator("textarea")
+
+
+def choose_file(page, content):
+    page.locator("[name=file]").set_input_files(
+        {"name": "h.txt", "mimeType": "text/plain", "buffer": content}
+    )
+
+
+def test_a_typed_history_survives_a_reload(typed_history, page):
+    page.reload()
+    expect(typed_history).to_have_value(TYPED, timeout=TIMEOUT_MS)
+
+
+def test_editing_a_linked_history_keeps_the_typed_one(typed_history, page, site):
+    page.goto("about:blank")
+    page.goto(f"{site}/judge.html#history=P1%3A+W(x)b")
+    expect(typed_history).to_have_value("P1: W(x)b", timeout=TIMEOUT_MS)
+    typed_history.fill("P1: W(x)c")
+    page.goto(f"{site}/judge.html")
+    expect(typed_history).to_have_value(TYPED, timeout=TIMEOUT_MS)
+
+
+def test_a_refused_file_keeps_the_typed_history(typed_history, page):
+    choose_file(page, "P1: W(x)é".encode("cp1252"))
+    assert "UTF-8" in notice(page, "file")
+    assert typed_history.input_value() == TYPED
+
+
+@pytest.mark.parametrize(("button", "text"), [("Cancel", TYPED), ("Replace my history", "P1: W(x)file")])
+def test_a_file_replaces_a_typed_history_only_after_a_confirmation(button, text, typed_history, page):
+    choose_file(page, b"P1: W(x)file")
+    page.get_by_role("button", name=button).click()
+    assert typed_history.input_value() == text
