@@ -185,7 +185,7 @@ def test_the_keyboard_alone_steps_answers_and_goes_back(page, site):
     page.goto(f"{site}/quorum-predict.html")
     pause = steps_of(page)[0]["scene"]["pause"]
     scene, reached = page.locator(".scene[data-step]"), []
-    for keys in (["ArrowRight"] * (pause + 2), ["b", "ArrowRight"], ["Enter"], ["ArrowLeft"]):
+    for keys in (["ArrowRight"] * (pause + 2), ["Tab", "Enter", "ArrowRight"], ["Enter"], ["ArrowLeft"]):
         for key in keys:
             page.keyboard.press(key)
         reached.append(int(scene.get_attribute("data-step")))

@@ -225,6 +225,7 @@ def test_a_student_edits_an_example_and_corrects_a_mistake(page, site, axe):
     type_keys(page, "<Backspace>")
     assert page.locator("#text-changed").is_hidden()
     page.set_input_files("[name=file]", {"name": "a.txt", "mimeType": "text/plain", "buffer": b"P1: W(x)a"})
+    page.get_by_role("button", name="Replace my history").click()
     page.locator("#text-changed").wait_for()
 
 

@@ -33,7 +33,7 @@ def test_the_buttons_of_watch_cover_no_sentence(chapter, page, site):
     page.set_viewport_size({"width": 375, "height": 553})
     page.goto(f"{site}/{chapter}-watch.html")
     for step in steps_of(page):
-        page.locator(f"#{step['id']}-link").click()
+        page.evaluate("id => location.hash = id", step["id"])
         page.locator(f"#{step['id']}").wait_for()
         assert page.evaluate(COVERED_STEPS) == [], step["id"]
 
