@@ -1,8 +1,10 @@
 // The demos' page. Its address says what is played: ?demo=hard&seed=7 plays at once.
 
+import { showTextChanged } from "./dom.js";
 import { fillFromAddress } from "./notices.js";
 import { LACKING, Run, switches } from "./run.js";
 
+const EXIT_USAGE = 2;
 const form = document.getElementById("options");
 const asked = new URLSearchParams(location.search);
 
@@ -15,7 +17,7 @@ if (asked.has("demo")) form.elements.step.checked = false;
 let linkIsValid = true;
 for (const name of asked.keys()) {
   const field = form.elements.namedItem(name);
-  if (field?.type === "checkbox") field.checked = true;
+  if (field?.type === "checkbox") field.checked = !/^(off|no|false|0)$/i.test(asked.get(name));
   else if (field && !fillFromAddress(field)) linkIsValid = false;
 }
 
@@ -34,8 +36,23 @@ function onWait(text) {
   return false;
 }
 
+// The tour names the options of its command line, for which this page has fields.
+function withFieldNames(message) {
+  const labelOf = (name) => form.elements.namedItem(name)?.closest("label").textContent.replace(/\s*\(seconds\)|\s+$/g, "").trim();
+  return message.replace(/^[^:]*: (argument )?| \(--help .*/g, "").replace("pass --weak", "tick --weak")
+    .replace(/\b[nwr]\b/g, (size) => size.toUpperCase())
+    .replace(/--([\w-]+)/g, (option, name) => (form.elements.namedItem(name) instanceof HTMLInputElement ? `“${labelOf(name)}”` : option));
+}
+
+function versionOfVerdict() {
+  const ran = new URLSearchParams(location.search);
+  const size = (name) => Number(ran.get(name) ?? form.elements[name].placeholder);
+  if (ran.get("protocol") === "notes") return "Naive version";
+  return size("r") + size("w") > size("n") ? "Correct version" : "Version with R + W ≤ N";
+}
+
 function onVerdict() {
-  const lastVersion = new URLSearchParams(location.search).get("protocol") === "notes" ? "Naive version" : "Correct version";
+  const lastVersion = versionOfVerdict();
   for (const [id, version] of [["notes", "Naive version"], ["verdict", lastVersion]]) {
     const line = document.getElementById(id);
     const outcome = /^(?:NAIVE|VERDICT) (held|violated, as expected|violated)?/.exec(line.textContent);
@@ -57,13 +74,25 @@ if (isShown && home) {
 if (isShown && switches) {
   let replayOrder;
   // Recording slows a run down. So the verdict comes first, and the same seed then runs again for the replay.
-  const onResult = ({ text }) => /^VERDICT /m.test(text) && run.replay(replayOrder);
+  const onResult = ({ status, text }) => {
+    if (/^VERDICT /m.test(text)) return run.replay(replayOrder);
+    if (status !== EXIT_USAGE || text.trim().includes("\n")) return;
+    document.getElementById("verdict").textContent = withFieldNames(text.trim());
+    document.getElementById("text").replaceChildren();
+    form.querySelector("details").open = true;
+  };
   const run = new Run({ onVerdict, onResult, onWait });
-  form.onchange = fit;
-  form.addEventListener("invalid", () => (form.querySelector("details").open = true), { capture: true });
+  const settings = () => [...new FormData(form)].filter(([name]) => name !== "step").join();
+  let settingsOfRun;
+  form.oninput = () => {
+    fit();
+    showTextChanged(settingsOfRun !== undefined && settings() !== settingsOfRun);
+  };
   form.onsubmit = (event) => {
     event.preventDefault();
     if (event.submitter) resumeAt = 0;
+    settingsOfRun = settings();
+    showTextChanged(false);
     const given = [...new FormData(form)].filter(([, value]) => value);
     history.replaceState(null, "", `?${new URLSearchParams(given)}${resumeAt ? location.hash : ""}`);
     const { demo, seed = 0, ...others } = Object.fromEntries(given);

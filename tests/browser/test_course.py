@@ -307,6 +307,24 @@ def test_the_replay_of_a_course_module_waits_for_the_answer_and_continues_from_t
     replay.locator("input[type=range]").wait_for()
 
 
+def test_a_refused_setting_of_a_tour_is_named_by_its_field(page, site, with_python):
+    page.goto(f"{site}/demos.html?demo=hard&r=1&w=1")
+    message = page.locator("#verdict", has_text="“Allow R + W ≤ N”").text_content()
+    assert "--" not in message
+
+
+def test_a_tour_with_small_quorums_is_not_called_correct(page, site, with_python):
+    page.goto(f"{site}/demos.html?demo=hard&r=1&w=1&weak=on&protocol=full&operations=4&step=off")
+    assert "R + W ≤ N" in page.locator("#verdict[data-label]").get_attribute("data-label")
+
+
+def test_a_result_is_marked_as_old_when_another_tour_is_chosen(page, site):
+    page.goto(f"{site}/demos.html?demo=hard")
+    page.wait_for_function("() => document.getElementById('options').onsubmit")
+    page.locator("[name=demo]").select_option("easy")
+    assert page.locator("#text-changed").is_visible()
+
+
 def test_a_live_demo_asks_with_buttons_and_keeps_its_act_over_a_reload(page, site, with_python):
     page.goto(f"{site}/demos.html?demo=hard&seed=7&protocol=notes&operations=4&step=on")
     page.locator("#enter").click()
