@@ -7,7 +7,7 @@ import eventlet
 import pytest
 
 from app import errors
-from app.checker.demo_checks import judge_copies, max_replicas_down
+from app.checker.demo_checks import _replicas_down, judge_copies
 from app.checker.history import FaultEvent, History, Operation, Recorder
 from app.checker.operation_descriptions import natural_sort_key
 from app.cluster.demo_messages import LogEntry, PrimaryStatus, Reply, Report, Request, RoleAssignment
@@ -96,7 +96,7 @@ def test_hosts_that_are_gone_count_as_down():
         FaultEvent("restart", "a", 3),
         FaultEvent("back", "b", 4),
     ]
-    assert max_replicas_down(History.of(faults)) == 2
+    assert max(_replicas_down(History.of(faults))) == 2
 
 
 class NoOpBody:

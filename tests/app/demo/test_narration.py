@@ -8,7 +8,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from app.checker.demo_checks import max_replicas_down
+from app.checker.demo_checks import _replicas_down
 from app.checker.history import successful_reads, writes
 from app.checker.json_lines import read_history
 from app.consistency.eventual import Copy
@@ -155,7 +155,7 @@ def test_whether_a_write_is_complete_comes_from_its_acks(acks, warnings):
 
 
 def test_the_verdict_counts_only_failures_that_an_operation_has_survived(hard):
-    assert max_replicas_down(hard.history) == 3
+    assert max(_replicas_down(hard.history)) == 3
     assert "operations succeeded with up to 2 replicas down)" in hard.played.verdict
 
 

@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from app.checker.demo_checks import max_replicas_down
+from app.checker.demo_checks import _replicas_down
 from app.checker.json_lines import read_history
 from app.checker.linearizability import check_registers
 from tests.app.demo.playing import RunningDemo, assert_one_line, demo_root_znodes, run_demo
@@ -35,7 +35,7 @@ def test_watch_names_dead_workers_and_the_new_replica_hosts(pods, tmp_path):
 
     assert played.status == 0, str(played)
     assert played.verdict.startswith("VERDICT held: "), str(played)
-    assert max_replicas_down(read_history(file.read_text(encoding="utf-8").splitlines())) == 2
+    assert max(_replicas_down(read_history(file.read_text(encoding="utf-8").splitlines()))) == 2
     assert "Stopping." in played.stdout
     assert (played.stderr, played.left) == ("", [])
 
