@@ -45,7 +45,7 @@ _UNAVAILABLE = (
 @dataclass(frozen=True, slots=True)
 class _Client:
     name: str
-    module: ModuleType
+    register_class: Any
     replicas: Replicas
     register: Any
 
@@ -62,11 +62,13 @@ class _Run:
         self._held = Replicas(replica_count).held
         self._history: list[Operation] = []
         self._ticks = count()
-        self.ada, self.bob = (self._client(name, another_process(submission)) for name in ("Ada", "Bob"))
+        self.ada, self.bob = (
+            self._client(name, another_process(submission).Register) for name in ("Ada", "Bob")
+        )
 
-    def _client(self, name: str, module: ModuleType) -> _Client:
+    def _client(self, name: str, register_class: Any) -> _Client:
         replicas = Replicas(len(self._held), self._held)
-        return _Client(name, module, replicas, module.Register(replicas.interface()))
+        return _Client(name, register_class, replicas, register_class(replicas.interface()))
 
     def write(self, client: _Client, value: str, how: str) -> object:
         """Write under the conditions that the client's replicas have, which ``how`` describes."""
@@ -90,7 +92,7 @@ class _Run:
     def read(self, up: Sequence[int], beside: _Client) -> object:
         """Read with a new client, which remembers nothing. It uses the module of ``beside``."""
         name = f"reader {len(self._history)}"
-        client = self._client(name, beside.module)
+        client = self._client(name, beside.register_class)
         client.replicas.only(*up, max_trips=_MANY_TRIPS // 4)
         self.steps.append(f"read() via {_listed(up)}")
         invoked = next(self._ticks)

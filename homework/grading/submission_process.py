@@ -25,8 +25,8 @@ _POLL_S = 0.2
 _EXIT_S = 60.0
 _BLOCKED = 113  # the exit status
 _SIGKILL, _SIGPROF = -9, -27  # Windows has no names for them
-# Messages cost CPU time too. The submission is not charged for those that the test cases cause.
-_MESSAGE_S, _REFUND_EVERY = 0.0003, 100
+# Messages cost CPU time too. The submission is not charged for the requests of the test cases.
+_REQUEST_S, _REFUND_EVERY = 0.001, 100
 
 
 class Limits(NamedTuple):
@@ -106,7 +106,7 @@ class _ToTheJudge:
 
     def __init__(self, connection: Connection, limits: Limits) -> None:
         self._connection, self._limits = connection, limits
-        self._messages, self._pid = 0, os.getpid()
+        self._requests, self._pid = 0, os.getpid()
         self._watch = BlockingWatch(limits.blocked_s, loaded_files, partial(os._exit, _BLOCKED))
         self._watch.start()
 
@@ -120,10 +120,12 @@ class _ToTheJudge:
         data = self._connection.recv_bytes()
         self._watch.reset()
         self._watch.is_paused = False
-        self._messages += 1
-        if not self._messages % _REFUND_EVERY:
-            _refund(_REFUND_EVERY * _MESSAGE_S)
         return data
+
+    def count_request(self) -> None:
+        self._requests += 1
+        if not self._requests % _REFUND_EVERY:
+            _refund(_REFUND_EVERY * _REQUEST_S)
 
     def restart_cpu_limit(self) -> None:
         if IS_POSIX:
@@ -158,5 +160,6 @@ def _answer_calls(
     isolate_process(limits.cpu_s).close()
     channel = _ToTheJudge(connection, limits)
     with suppress(BaseException):  # the judge is gone, or a result cannot be sent
-        Peer(channel, modules).offer((Trial(name, file, channel.restart_cpu_limit), _call_function))
+        trial = Trial(name, file, channel.restart_cpu_limit)
+        Peer(channel, modules).offer((trial, _call_function), channel.count_request)
     os._exit(1)  # do not wait for threads that the submission has started

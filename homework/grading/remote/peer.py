@@ -8,7 +8,7 @@ import json
 import sys
 import threading
 from collections import deque
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Any, Protocol
 
 from homework.grading.remote.proxies import perform, perform_if_public
@@ -45,10 +45,17 @@ class Peer:
         self._depth = 0  # the number of requests that this process is serving
         self._hooks: tuple[Any, Any] = None, None
         self._errors: deque[BaseException] = deque(maxlen=4)  # the judge may ask for their tracebacks
+        self._on_request: Callable[[], object] = lambda: None
         self._is_broken = False
 
-    def offer(self, value: object) -> None:
-        """Send the first object, and serve requests until :class:`Disconnected` is raised."""
+    def offer(self, value: object, on_request: Callable[[], object] = lambda: None) -> None:
+        """Send the first object, and serve requests until :class:`Disconnected` is raised.
+
+        Args:
+            value: The object.
+            on_request: Called before each request that is not part of a callback.
+        """
+        self._on_request = on_request
         with self._turn:
             self._send(["return", value])
             self._reply()
@@ -59,7 +66,8 @@ class Peer:
             return self._reply()
 
     def _request(self, operation: str, target: object, /, *arguments: Any, **keywords: Any) -> Any:
-        outer = self._hooks = _swap_hooks(None, None)
+        outer = _swap_hooks(None, None)
+        self._hooks = outer if any(outer) else self._hooks
         try:
             with self._turn:
                 self._send([operation, target, keywords or None, *arguments])
@@ -78,15 +86,20 @@ class Peer:
 
     def _serve(self, operation: str, target: object, keywords: Any, *arguments: Any) -> list[Any]:
         depth = self._depth = self._depth + 1
+        if depth == 1:
+            self._on_request()
+        is_watched = operation != "getattr"  # from Python 3.12 on, setting a hook is slow
         self._turn.release()
         try:
-            _swap_hooks(*self._hooks)
+            if is_watched:
+                _swap_hooks(*self._hooks)
             return ["return", self._perform(operation, target, list(arguments), keywords or {})]
         except BaseException as error:  # noqa: BLE001 (the caller gets it)
             self._errors.append(error)
             return ["raise", error]
         finally:
-            self._hooks = _swap_hooks(None, None)
+            if is_watched:
+                self._hooks = _swap_hooks(None, None)
             self._turn.acquire()
             self._turn.wait_for(lambda: self._depth == depth)  # another thread's inner request ends first
             self._depth -= 1
@@ -124,6 +137,7 @@ class Peer:
 def _swap_hooks(trace: Any, profile: Any) -> tuple[Any, Any]:
     """Set the hooks that watch a submission, and return the old ones. They would slow down the messages."""
     previous = sys.gettrace(), sys.getprofile()
-    sys.setprofile(profile)
-    sys.settrace(trace)
+    if previous != (trace, profile):
+        sys.setprofile(profile)
+        sys.settrace(trace)
     return previous
