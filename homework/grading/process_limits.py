@@ -16,7 +16,7 @@ from typing import TextIO
 
 from app.os_support import IS_POSIX
 
-LIMITS_VARIABLE = "_HOMEWORK_LIMITS"  # the seconds of blocking and of CPU time in a simulation or a demo
+RUN_LIMITS = "_HOMEWORK_LIMITS"  # the seconds of blocking and of CPU time in a simulation or a demo
 STOPPED = "The grader has stopped this run. "  # the reason follows
 _CHECKS = 60  # so many checks must find the submission blocked
 _IDLE_CPU_SHARE = 0.005
@@ -127,9 +127,9 @@ def limit_run(files: Callable[[], Collection[str]]) -> None:
     Args:
         files: Returns the paths of the submission's files.
     """
-    if not IS_POSIX or LIMITS_VARIABLE not in os.environ:
+    if not IS_POSIX or RUN_LIMITS not in os.environ:
         return
-    blocked_s, cpu_s = map(float, os.environ[LIMITS_VARIABLE].split())
+    blocked_s, cpu_s = map(float, os.environ[RUN_LIMITS].split())
 
     def stop(reason: str) -> None:
         os.write(2, f"\n{STOPPED}{reason}\n".encode())
