@@ -42,10 +42,10 @@ def test_the_graders_own_solution_earns_no_points(name, line, tmp_path):
     ("statement", "status"),
     [
         ("from demo_hard_quorum import QuorumClient; QuorumClient(None)", "uses the reference"),
-        ("from demo_hard_quorum import quorum_read; quorum_read(None)", "uses the reference"),
+        ("from demo_hard_quorum import quorum_write; quorum_write(None, None)", "uses the reference"),
         ("from demo_hard_quorum import N", "passed"),
     ],
-    ids=["script", "tour", "constant"],
+    ids=["class", "function", "constant"],
 )
 def test_the_code_of_a_demo_earns_no_points(statement, status, tmp_path):
     answer = f"def adopts(held, offered):\n    {statement}\n    return offered > held"
