@@ -122,6 +122,19 @@ def test_the_order_of_the_lines_and_the_order_of_the_times_must_agree(value, sta
     assert outcome(text) == expected
 
 
+@pytest.mark.parametrize(
+    ("field", "names", "expected"),
+    [
+        ("register", "xyx", "in doubt"), ("slot", "xyx", "in doubt"), ("key", "xyx", "held"),
+        ("register", "xxy", "violated"), ("node", "xyx", "violated"), ("id", "abc", "violated"),
+    ],
+)  # fmt: skip
+def test_a_field_that_may_name_the_register_must_not_change_the_verdict(field, names, expected):
+    lines = json_lines((0, "write", 1, 1, 2), (0, "write", 2, 3, 4), (1, "read", 1, 5, 6)).split("\n")
+    entries = [{**json.loads(line), field: names[number // 2]} for number, line in enumerate(lines)]
+    assert outcome(json.dumps(entries)) == expected
+
+
 def test_fractional_times_are_not_mixed_with_whole_ones():
     history = read_recording(json_lines((0, "write", 1, 1, 1.5), (0, "read", 1, 2, 2.5))).history
     assert [operation.invoked_ns for operation in history.operations] == [1_000_000, 3_000_000]

@@ -123,8 +123,53 @@ def test_layouts_of_a_history(text):
 
 
 def test_a_process_may_have_the_name_of_a_caption_but_an_answer_is_no_process():
-    history = read_recording("init: W(x)0\nP1:         R(x)0\nAnswer: W(x)0 R(x)0").history
-    assert [operation.process for operation in history.operations] == ["init", "P1"]
+    history = read_recording("task: W(x)0 R(x)0\nP1:         R(x)0\nAnswer: W(x)0 R(x)0").history
+    assert {operation.process for operation in history.operations} == {"task", "P1"}
+
+
+STORE_BUFFERING = [
+    "P1: W(x)1 R(y)0\nP2: W(y)1 R(x)0",
+    "A: x = 1; r = y\nB: y = 1; s = x\nOutcome: r = 0, s = 0",
+]
+
+
+@pytest.mark.parametrize("program", STORE_BUFFERING)
+@pytest.mark.parametrize(
+    "start", ["Initially: x := 0, y := 0", "Init: W(x)0 W(y)0", "init:   W(x,0); W(y,0)"]
+)
+def test_writes_under_a_label_about_the_start_are_initial_values(start, program):
+    assert findings(f"{start}\n{program}")["sequential"].verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *(f"{label}: x = 0; y = 0\n{STORE_BUFFERING[1]}" for label in ("Main", "Setup", "Heap", "Start")),
+        f"Vorher: W(x)5 W(y)5\n{STORE_BUFFERING[0]}",
+        f"{STORE_BUFFERING[0]}\nInit: W(x)0 W(y)0",
+        "Vorher: W(x)0\nAnn: W(x)1 R(x)0",
+    ],
+)
+def test_a_process_that_may_be_the_initial_values_is_refused(text):
+    with pytest.raises(HistoryError, match="a process or the initial values"):
+        read_recording(text)
+
+
+@pytest.mark.parametrize(
+    ("first", "second"), [("Ann", "Bob"), ("Writer", "P1"), ("Alice", "P1"), ("P0", "P1")]
+)
+def test_an_ordinary_first_process_may_only_write(first, second):
+    assert findings(f"{first}: W(x)1\n{second}:            R(x)NIL")["linearizable"].verdict == "violated"
+
+
+def test_a_word_that_is_written_or_like_the_written_words_is_a_value():
+    assert findings("P1: W(x)error R(x)error")["sequential"].verdict == "held"
+    assert findings("P1: W(x)red R(x)blue")["sequential"].verdict == "violated"
+
+
+def test_a_litmus_test_may_have_capital_variables():
+    text = "Initially A = B = 0\nP1       P2\nA = 1    B = 1\nr1 = B   r2 = A\nResult: r1 = 0, r2 = 0"
+    assert findings(text)["sequential"].verdict == "violated"
 
 
 def test_a_list_of_single_operations_runs_downwards():
@@ -271,6 +316,15 @@ def test_the_work_grows_in_proportion_to_the_number_of_remarks():
         ("Time    P1     P2\n1 s     W(x)1\n500 ms         R(x)0", "line 3: .* not later"),
         ("P1     P2     P1     P2\nW(x)1         W(x)2\n       R(x)1         R(x)0", "two columns"),
         ("Time  x     y\n1     W(1)\n2           R(0)", "line 1: it is unclear which labels"),
+        ("P1: W(x)1\nP2:       read(x) -> timeout", "line 2: .* remove the read if it failed"),
+        ("P1: W(x)red\nP2:       R(x) -> error", "line 2: .* remove the read if it failed"),
+        ("P1: W(x)1 [0.5, 1.5]", "line 1: a time must be a whole number"),
+        ("P1: W(x)1 [1, 1.5]", "line 1: a time must be a whole number"),
+        (
+            "Time  Process  Operation\n1     P1       W(x)1\n2     P2       R(x)0",
+            "line 1: .* further columns",
+        ),
+        ("|Process|Operation|Start|End|\n|-|-|-|-|\n|P1|W(x)1|0|2|\n|P2|R(x)1|1|3|", "further columns"),
         ("Time runs from right to left\nP1: W(x)1\nP2:       R(x)0", "line 1: the remark"),
         ("P1: W(x)1\nP2: R(x)0\nP1: W(x)1 ok", "line 3: .* a second write or the end of the first"),
         ("Na začátku x = y = 5\nP1: W(x)9 W(y)9", "line 1: .* which initial values"),
