@@ -1,11 +1,15 @@
 """This module notices a function that has returned before its code ran, as one with ``yield`` does.
 
-Only the result of a call shows that for a lambda, a partial or a mock.
+Only the result of a call shows that for a lambda, a partial or a mock. The module also recognizes a function
+that lacks its ``return``.
 """
 
+import dis
 import inspect
 from collections.abc import Callable
-from types import AsyncGeneratorType, GeneratorType
+from functools import partial
+from itertools import pairwise
+from types import AsyncGeneratorType, FunctionType, GeneratorType, MethodType
 from typing import Any
 
 import pytest
@@ -25,7 +29,33 @@ def call_plainly(function: Callable[..., Any], *arguments: Any, may_yield: bool 
         pytest.fail(f"{result.__name__} is an `async def`, so its code has not run: define it without async")
     if not may_yield and is_unread(result):
         pytest.fail(f"{never_ran(result)}: define it without yield, or write `lambda: list(f(x))`")
+    if type(result) in (FunctionType, MethodType, partial) and _is_lambda_without_call(function):
+        name = getattr(result, "__name__", "f")
+        pytest.fail(
+            f"the lambda only returns a function, whose code has not run: write `lambda: {name}(...)`"
+        )
     return result
+
+
+def _is_lambda_without_call(function: Callable[..., Any]) -> bool:
+    if type(function) is not FunctionType or function.__name__ != "<lambda>":
+        return False
+    return not any(step.opname.startswith("CALL") for step in dis.get_instructions(function))
+
+
+def returns_nothing(function: Any) -> bool:
+    """Return whether ``function`` is a ``def`` that can return only None."""
+    while type(function) in (partial, MethodType):
+        function = function.func if type(function) is partial else function.__func__
+    if type(function) is not FunctionType or function.__name__ == "<lambda>":
+        return False
+    for before, step in pairwise(dis.get_instructions(function)):
+        is_none = before.opname == "LOAD_CONST" and before.argval is None and not step.is_jump_target
+        if step.opname == "RETURN_VALUE" and not is_none:
+            return False
+        if step.opname == "RETURN_CONST" and step.argval is not None:  # Python 3.12 and 3.13
+            return False
+    return True
 
 
 def is_unread(result: object) -> bool:

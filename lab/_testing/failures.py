@@ -38,7 +38,9 @@ class Failures:
         self.unhandled: list[BaseException] = []
         self.threads: dict[Any, None] = {}
         self.on_process_failure: Callable[[], None] | None = None
+        self._interrupted_bugs: dict[Any, NameError] = {}  # by the green thread that waits in its handler
         self._watch_green_threads()
+        self._watch_waits()
         for module in (threading, green_threading):  # the latter is a copy, with globals of its own
             watch_threads(module.Thread.run.__globals__, self.add)
         for name in _LOGGERS:
@@ -101,6 +103,29 @@ class Failures:
         hubs.get_hub().debug_exceptions = True
         hubs.hub.traceback = SimpleNamespace(print_exception=lambda _, error, __: self.add(error))
         greenpool.traceback = SimpleNamespace(print_exc=lambda: self.add(sys.exception()))
+
+    def add_waiting_name_errors(self) -> None:
+        """Count each NameError whose thread still waits, as in a ``finally`` block, when the test ends.
+
+        Any other exception may be one that the program expects, and would catch later.
+        """
+        for error in self._interrupted_bugs.values():
+            self.add(error)
+
+    def _watch_waits(self) -> None:
+        hub = hubs.get_hub()
+        wait = hub.switch
+
+        def switch() -> Any:
+            if not isinstance(error := sys.exception(), NameError):
+                return wait()
+            self._interrupted_bugs[getcurrent()] = error
+            try:
+                return wait()
+            finally:
+                self._interrupted_bugs.pop(getcurrent(), None)
+
+        hub.switch = switch
 
     def _listen_to(self, logger: Any) -> None:
         """Replace the logger's methods. A handler would miss the errors if the program silences kazoo."""

@@ -39,6 +39,77 @@ def test_start_with_yield(zookeeper):
 def test_write_with_yield(zookeeper):
     zookeeper.history(in_doubt=Exception).write("a", 1, partial(steps))
 
+def test_lambda_without_a_call(zookeeper):
+    zookeeper.run(lambda: plain)
+
+def test_factory(zookeeper):
+    assert zookeeper.run(lambda: partial(plain))[0]() == "a"
+
+def test_run_without_functions(zookeeper):
+    zookeeper.run(*[])
+
+def test_faults_without_with(zookeeper):
+    zookeeper.client()
+    zookeeper.random_faults()
+
+def test_async_watch(zookeeper):
+    zookeeper.client().exists("/", partial(writer))
+
+def test_async_listener(zookeeper):
+    zookeeper.client().add_listener(writer)
+
+def test_data_watch_with_yield(zookeeper):
+    zookeeper.client().DataWatch("/", lambda data, stat: steps())
+
+def test_async_children_watch(zookeeper):
+    zookeeper.client().ChildrenWatch("/", writer)
+
+def test_type_error_that_data_watch_hides(zookeeper):
+    zookeeper.client().DataWatch("/", lambda data, stat, event=0: event is None and plain(1, 2))
+
+def test_watches_of_two_arguments(zookeeper):
+    client, seen = zookeeper.client(), []
+    def watch(data, stat):
+        seen.append(data)
+    for each in (watch, lambda *given: watch(*given), create_autospec(watch, side_effect=watch)):
+        client.DataWatch("/", each)
+    client.exists("/", Mock(spec=plain))
+    assert len(seen) == 3
+
+def waiting_after(mistake):
+    try:
+        mistake()
+    finally:
+        time.sleep(100)
+
+def test_name_error_before_a_long_finally(zookeeper):
+    zookeeper.start(waiting_after, lambda: typo)
+
+def test_pause_in_a_handler(zookeeper):
+    def retrying():
+        try:
+            {}["absent"]
+        except KeyError:
+            time.sleep(100)
+    zookeeper.start(retrying)
+
+def check_reads(zookeeper, read):
+    history = zookeeper.history()
+    history.write("a", 1, plain)
+    history.read("b", read)
+    history.read("b", read)
+    history.check("sequential")
+
+def test_read_without_return(zookeeper):
+    def read():
+        plain()
+    check_reads(zookeeper, read)
+
+def test_reads_that_lag(zookeeper):
+    def read():
+        return {}.get("x") or None
+    check_reads(zookeeper, read)
+
 def test_crash_at_once(zookeeper):
     zookeeper.start(plain).crash()
 
@@ -106,6 +177,16 @@ def test_exception_in_a_process(zookeeper):
 """
 WITHOUT_ASYNC = "writer is an `async def`, so its code has not run: define it without async"
 REMEDIES = {
+    "lambda_without_a_call": "`lambda: plain(...)`",
+    "run_without_functions": "pass at least one",
+    "faults_without_with": "`with zookeeper.random_faults():`",
+    "async_watch": "call of writer does not run its code",
+    "async_listener": "call of writer does not run its code",
+    "data_watch_with_yield": "call of steps does not run its code",
+    "async_children_watch": "call of writer does not run its code",
+    "type_error_that_data_watch_hides": "TypeError: plain() takes",
+    "name_error_before_a_long_finally": "NameError",
+    "read_without_return": "`return value`",
     "run_with_yield": "the code of steps has not run",
     "run_with_async_yield": "the code of async_steps has not run",
     "start_with_yield": "define it without yield",
@@ -152,6 +233,10 @@ def test_the_report_of_a_called_function_shows_the_line_of_the_test(failures):
         "generator_that_is_read",
         "async_generator_that_is_read",
         "pause_at_once_and_resume",
+        "factory",
+        "watches_of_two_arguments",
+        "pause_in_a_handler",
+        "reads_that_lag",
     ],
 )
 def test_a_function_that_runs_is_accepted(failures, test):
@@ -162,3 +247,20 @@ def test_the_traceback_that_a_process_prints_begins_in_its_own_code(failures):
     output = failures["test_exception_in_a_process"].partition("Traceback (most recent call last):\n")[2]
 
     assert "test_all.py" in output.splitlines()[0]
+
+
+@pytest.mark.slow
+def test_a_real_process_reports_the_type_error_that_data_watch_hides(hosts, tmp_path):
+    (new_folder(tmp_path) / "watcher.py").write_text(
+        "from kazoo.client import KazooClient\n"
+        "client = KazooClient()\n"
+        "client.start()\n"
+        "client.DataWatch('/', lambda data, stat, event=0: event is None and 'v' + 1)\n",
+        encoding="utf-8",
+    )
+    test = "def test_watcher(zookeeper):\n    zookeeper.start('watcher.py').wait()\n"
+    (tmp_path / "test_all.py").write_text(test, encoding="utf-8")
+
+    assert (
+        "TypeError" in run_pytest(tmp_path, "--zookeeper-processes", "real", ZK_HOSTS=hosts)["test_watcher"]
+    )

@@ -13,7 +13,7 @@ from functools import partial, wraps
 from itertools import count
 from typing import Any
 
-from . import channel, exceptions
+from . import callbacks, channel, exceptions
 
 # kazoo wakes a connection with one zero byte for each request. With this byte, the test asks for a sync.
 ROUND_TRIP = b"\1"
@@ -260,6 +260,7 @@ def _patch_kazoo(module: Any) -> None:
     from kazoo.handlers.utils import AsyncResult
 
     confine_chroots(module)
+    callbacks.check_callbacks(module, exceptions.report)
     _wrap(
         module.KazooClient,
         __init__=_initialize,
