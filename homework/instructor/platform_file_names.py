@@ -4,7 +4,7 @@ The Moodle names follow mod/assign/classes/downloader.php, and the Canvas names 
 """
 
 import re
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import StrEnum
 
 from homework.grading.find_solution import SOLUTION_NAME
@@ -37,8 +37,6 @@ _PATTERNS = [
         (Platform.OTHER, rf"(?P<student>.+?)(?:_(?P<number>\d+))?[\W_]+(?P<file>{_LAST_SOLUTION_NAME})"),
     )
 ]
-_NUMBERED_FOLDER = re.compile(r"(?P<student>.+?)[_ ](?P<number>\d+)", re.DOTALL)
-_DATE = re.compile(r".*(?<!\d)(?:20\d\d(?:[_ -]\d\d?){2}|(?:\d\d?[_ -]){2}20\d\d)", re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,18 +78,9 @@ def parse_name(name: str, is_folder: bool, platform: Platform | None = None) -> 
         if platform is None and writer == Platform.CANVAS and is_folder and not is_zip:
             continue  # Canvas writes no folders, and alice_2026_12_01 has the form of its names
         if writer in (platform or writer, Platform.OTHER) and (found := pattern.fullmatch(name)):
-            return _without_date(ParsedName(writer, **found.groupdict("")))
+            return ParsedName(writer, **found.groupdict(""))
     if not is_folder:
         return None
     if is_zip:
         return parse_name(name[: -len(".zip")], True, platform)
-    if found := _NUMBERED_FOLDER.fullmatch(name):
-        return _without_date(ParsedName(Platform.OTHER, found["student"], found["number"], folder=name))
     return ParsedName(Platform.OTHER, name, folder=name)
-
-
-def _without_date(name: ParsedName) -> ParsedName:
-    """The last number of a date is not a student's ID."""
-    whole = f"{name.student}_{name.number}"
-    is_date = name.platform == Platform.OTHER and name.number and _DATE.fullmatch(whole)
-    return replace(name, student=whole, number="") if is_date else name
