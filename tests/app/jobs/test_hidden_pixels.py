@@ -127,3 +127,18 @@ def test_16_bit_grey_with_alpha_has_a_preview(order):
     pixels = with_alpha(generated(1, np.uint16), VISIBLE)
     with Image.open(io.BytesIO(JOB.preview(io.BytesIO(as_tiff(pixels, byteorder=order)), 99))) as preview:
         np.testing.assert_array_equal(np.asarray(preview), pixels >> 8)
+
+
+def test_a_mask_in_a_sub_directory_is_refused(tmp_path):
+    with tifffile.TiffWriter(out := io.BytesIO()) as file:
+        file.write(generated(1, np.uint8)[..., 0], subifds=1, metadata=None)
+        file.write(VISIBLE, subfiletype=4, photometric=4, metadata=None)
+    assert "mask in a SubIFD" in refusal_message(out.getvalue(), tmp_path)
+
+
+def test_a_reduced_copy_in_a_sub_directory_is_no_mask(tmp_path):
+    pixels = generated(1, np.uint8)[..., 0]
+    with tifffile.TiffWriter(out := io.BytesIO()) as file:
+        file.write(pixels, subifds=1, metadata=None)
+        file.write(pixels[::2, ::2], subfiletype=1, metadata=None)
+    np.testing.assert_array_equal(output_pixels(out.getvalue(), tmp_path), equalized(pixels))

@@ -9,6 +9,7 @@ from itertools import islice
 import numpy as np
 import pytest
 from PIL import Image
+from pillow_heif import from_pillow
 
 pytest.importorskip("tifffile", reason="tifffile, of requirements-dev.txt, writes TIFFs of all kinds")
 
@@ -163,6 +164,14 @@ def test_a_stack_with_one_directory_is_refused(tmp_path, options):
 def test_one_picture_may_keep_the_description_of_its_stack(tmp_path, compression):
     content = tiff(GREY, description="ImageJ=1.53t\nimages=5\n", compression=compression)
     np.testing.assert_array_equal(output_pixels(content, tmp_path), equalized(GREY))
+
+
+@pytest.mark.parametrize("other_size", [(64, 48), (32, 48), (128, 96)], ids=str)
+def test_a_heic_with_several_pictures_is_refused(tmp_path, other_size):
+    heic = from_pillow(Image.new("RGB", (64, 48)))
+    heic.add_from_pillow(Image.new("RGB", other_size))
+    heic.save(out := io.BytesIO())
+    assert "contains 2 pictures" in refusal_message(out.getvalue(), tmp_path)
 
 
 def test_reduced_copy_or_mask_does_not_count_as_a_page(tmp_path):

@@ -235,8 +235,10 @@ def test_the_words_of_a_japanese_line_do_not_depend_on_the_line_before_it():
         ("re\x1b[01;31m\x1b[Kad\x1b[m\x1b[Ky", {"ready": 1}),
         ("\x1b[?25lone\x1b[2;1Htwo\x1b[5Cone", {"one": 2, "two": 1}),
         ("\x1b]0;my title\x07\x1b]8;;file:///a\x1b\\link\x1b]8;;\x1b\\", {"link": 1}),
+        ("N\bNA\bAM\bME\bE _\bf_\bi_\bl_\be", {"name": 1, "file": 1}),
+        ("\x1b(0lqqk\x1b(B box", {"box": 1}),
     ],
-    ids=["colours", "grep", "cursor", "title and link"],
+    ids=["colours", "grep", "cursor", "title and link", "manual page", "frame"],
 )
 def test_a_terminals_escape_sequences_are_no_words(tmp_path, text, expected):
     assert counted(run_locally(JOB, put(text, tmp_path), tmp_path)) == expected == Counter(words(text))
