@@ -44,8 +44,8 @@ class Register(Register):
             return super().write(value)
         for index, (text, version) in answers.items():
             draft = json.dumps([self.parsed(text)[0] + 1, uuid.uuid4().hex, value, "draft"])
-            self.replicas.write({index: (draft, version)}, 1)
-            if not self.replicas.write({index: (text, version + 1)}, 1):
+            is_stored = self.replicas.write({index: (draft, version)}, 1)
+            if not (is_stored and self.replicas.write({index: (text, version + 1)}, 1)):
                 raise InDoubt("another client may have used the draft")
         raise Refused("no majority")
     def ask(self):
