@@ -32,7 +32,7 @@ ALL = sorted(
 CLUSTER = [line for line in ALL if line.split()[0] in ("kubectl", "docker", "minikube", "eval", "kind")]
 OURS = [line for line in ALL if re.match(rf"(?:[A-Z_]+=\S+ )*(?:make|k8s-zk-template|{PYTHON}) ", line)]
 SCRIPTS = {script: name for name, script in DEMOS.items()}
-WITH_WORDS = ("demo", "tour", "homework", "play")
+WITH_WORDS = ("demo", "tour", "homework", "play", "test")
 WITH_PARSER = ("lab", "proof", "homework", "app.checker", "app.viewer")
 
 
