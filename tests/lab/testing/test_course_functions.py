@@ -136,6 +136,24 @@ def test_killed_replicas_stay_dead(alive, zookeeper):
 
 
 @SIMULATED
+def test_the_live_replicas_may_come_from_a_generator(zookeeper):
+    hard.set_alive(i for i in (1, 2))
+    assert sorted(below_the_root(zookeeper).get_children("/lecture/nodes")) == ["worker-1", "worker-2"]
+
+
+@SIMULATED
+def test_an_edited_constant_chooses_the_chroot(zookeeper, monkeypatch):
+    for script in (easy, medium, hard):
+        monkeypatch.setattr(script, "ZK_HOSTS", f"{zookeeper.hosts}/{script.__name__}")
+    easy.master_push_update()
+    medium.master_synchronous_write("x")
+    hard.quorum_write("x", "x")
+    assert set(below_the_root(zookeeper).get_children("/")) == {
+        each.__name__ for each in (easy, medium, hard)
+    }
+
+
+@SIMULATED
 def test_a_larger_n_starts_only_the_new_replicas(zookeeper, monkeypatch):
     hard.set_alive([1])
     monkeypatch.setattr(hard, "N", 7)

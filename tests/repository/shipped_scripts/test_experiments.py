@@ -76,6 +76,41 @@ EXPERIMENTS = {
         1,
         "VERDICT.* gold, although blue",
     ),
+    "a write returns False": (
+        HARD,
+        "        return True",
+        "        return False",
+        4,
+        "doubt: quorum_write returned False",
+    ),
+    "a refusal returns False": (
+        HARD,
+        "return quorum.quorum_write(payload_data, object_id)",
+        "with suppress(NoQuorum): return quorum.quorum_write(payload_data, object_id)\n    return False",
+        0,
+        "write black: refused.*\n.*quorum_write returned False",
+    ),
+    "a conflict returns False": (
+        EASY,
+        'report(change, f"read version {stat.version}, and its set was refused")',
+        "return False",
+        0,
+        "reports a failure",
+    ),
+    "the master undoes its update": (
+        EASY,
+        "| change\n            try",
+        '| change | {"chunk_size": 1024}\n            try',
+        1,
+        'VERDICT violated: .*"chunk_size": 2048',
+    ),
+    "the function pushes another size": (
+        EASY,
+        '{"chunk_size": NEW_CHUNK_SIZE}',
+        '{"chunk_size": 512}',
+        0,
+        r'(?s)\A(?!.*(to|:) 2048).*"chunk_size": 512',
+    ),
     "a tuple": (EASY, '{"reducers": 3}', '{"shape": (2, 3)}', 0, "VERDICT held"),
     "one attempt": (EASY, "MAX_ATTEMPTS = 20", "MAX_ATTEMPTS = 1", 0, "reports a failure"),
     "no signal of an update": (EASY, "self.updated.set()", "pass", 0, "VERDICT held"),
@@ -116,6 +151,24 @@ def test_an_edit_has_the_expected_effect(run, experiment):
 
     assert re.search(pattern, output), output
     assert status == expected_status
+
+
+@pytest.mark.parametrize(
+    ("file", "listing"),
+    [
+        (EASY, "def master_push_update(): pass"),
+        (MEDIUM, "def master_synchronous_write(payload_data): pass"),
+        (MEDIUM, "def backup_replication_listener(children): pass"),
+        (HARD, "def quorum_write(payload_data, object_id): pass"),
+        (HARD, "def quorum_read(object_id): pass"),
+    ],
+)
+def test_a_pasted_listing_gets_one_line_that_says_what_to_keep(run, file, listing, capsys):
+    with pytest.raises(SystemExit, match="2"):
+        run(file, "ABOUT_THE_NOTES = ", f"{listing}\nABOUT_THE_NOTES = ")
+
+    (line,) = capsys.readouterr().err.splitlines()
+    assert "`*, client=None`" in line
 
 
 SAVE = "save(self.disk / job_id, payload_data)\n            "
@@ -332,6 +385,6 @@ def test_a_master_that_loses_its_connection_prints_no_traceback(run, monkeypatch
     tracebacks = []
     monkeypatch.setattr("traceback.print_exception", lambda *error: tracebacks.append(error))
 
-    status, _ = run(EASY, "    push(change)\n", "    raise ConnectionLoss\n")
+    status, _ = run(EASY, "expected.update(change)", "raise ConnectionLoss")
 
     assert (status, tracebacks) == (4, [])
