@@ -121,10 +121,15 @@ fillFromAddress(choice);
 show();
 onStorageChange(() => readAnswer(predictionId()) === shownPrediction || showPrediction());
 
-byId("back").onclick = () => {
+function switchCode() {
   const before = editor.text;
   editor.edit(before === shown.original ? shown.exercise?.text ?? before : shown.original);
   editor.showDifference(before);
+}
+
+byId("back").onclick = () => {
+  if (hasOwnEdits()) confirmAction("Restore the original code? This discards your edits.", "Discard my edits", switchCode);
+  else switchCode();
 };
 byId("run").disabled = byId("search").disabled = !switches;
 byId("search").onclick = () => form.reportValidity() && start(null);

@@ -32,6 +32,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
     player.question.classList.toggle("at-end", player.isAtEnd);
     if (player.isAtEnd) player.question.classList.remove("untold");
     player.next.ariaDisabled = String(isWaiting());
+    if (isAtPause) delete player.next.dataset.repeats; // a double tap must not skip what the question was about
     if (player.isAtEnd) player.next.textContent = following.text;
     else player.next.textContent = isAtPause ? "See what happens" : "Next";
     if (player.isAtEnd) onEnd();
@@ -75,7 +76,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
 
   const player = new ScenePlayer(container, scene, {
     onStep: update,
-    onResize: uncoverSentence,
+    onResize: () => (ask && player.step > 0 ? bringIntoSight() : uncoverSentence()),
     onNext: () => (player.isAtEnd ? location.assign(following.address) : goForward()),
   });
   player.question.classList.toggle("untold", !isAnswered);

@@ -94,7 +94,8 @@ function showResult({ status, text }) {
     summarize(style, `${title} ${sentence(verdict[2])} ${remark ? sentence(remark[0]) : ""}`);
     byId("results").append(modelResults(findingsInOutput(text), { defines: true }));
   }
-  if (history.value !== history.defaultValue) saveProgress("models", "write", { done: true });
+  const isTaskDone = linked || report?.findings.sequential?.verdict === "violated";
+  if (isTaskDone) saveProgress("models", "write", { done: true });
   byId("run").scrollIntoView({ block: "nearest" });
 }
 

@@ -60,6 +60,7 @@ function isRight(example) {
  */
 function answer(example, guess) {
   saveAnswer(`models/${example.id}`, guess && guess.join(","));
+  history.replaceState(null, "");
   // The chapter stays done when a later release adds an example to it.
   const done = readProgress("models", "predict").done || examples.every(guessFor);
   saveProgress("models", "predict", { done, score: examples.filter(isRight).length, total: examples.length });
@@ -139,7 +140,7 @@ function show(example) {
   const diagram = historyDiagram(example.report);
   const isAnswered = guessFor(example) !== null;
   onPage = { example, guess: guessFor(example)?.join() };
-  history.replaceState(null, "", `#${example.id}`); // Back must return to this example, even after it has been answered
+  history.replaceState(history.state, "", `#${example.id}`); // Back must return to this example, even after it has been answered
   showLinks(example);
   showOrigin(example);
   byId("example-group").textContent = `${example.group} · Example ${examples.indexOf(example) + 1} of ${examples.length}`;
@@ -149,7 +150,7 @@ function show(example) {
   byId("diagram").replaceChildren(diagram.element);
   byId("choices").replaceChildren(...example.models.map((model) => element(
     "label", { class: "choice" },
-    element("input", { type: "checkbox", name: "model", value: model }),
+    element("input", { type: "checkbox", name: "model", value: model, ...(history.state?.ticked.includes(model) && { checked: "" }) }),
     element("span", {}, element("b", {}, MODELS[model].title), " ", element("small", {}, MODELS[model].rule)),
   )));
   byId("feedback").replaceChildren(...(isAnswered ? feedback(example, diagram.mark) : []));
@@ -169,6 +170,8 @@ function showAddressed() {
 }
 
 showPart("models", "predict");
+// The browser's history keeps the ticks of an unfinished answer over a reload, and over a visit to another page.
+form.addEventListener("change", () => history.replaceState({ ticked: new FormData(form).getAll("model") }, ""));
 byId("definitions").append(...Object.values(MODELS).flatMap(({ title, rule }) => [element("dt", {}, title), element("dd", {}, rule)]));
 download(new URL("models.json", import.meta.url), (response) => response.json()).then((downloaded) => {
   const all = /** @type {Example[]} */ (downloaded).map(withOwnHistory);

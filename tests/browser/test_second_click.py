@@ -3,6 +3,7 @@
 import pytest
 
 from tests.browser.pages import block_python, open_context
+from tests.browser.test_stored_state import at_first_question
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -104,3 +105,11 @@ def test_quick_clicks_on_next_stop_at_the_end_of_a_scene(scene, page):
     scene.locator(".scene-next").evaluate("(next, times) => { while (times--) next.click(); }", steps - 2)
     page.mouse.dblclick(*centre(page, ".scene-next:visible"))
     assert (page.url, scene.get_attribute("data-step")) == (address, str(steps - 1))
+
+
+def test_a_double_click_after_an_answer_shows_what_the_question_was_about(page, site):
+    page.emulate_media(reduced_motion="reduce")
+    at_first_question(block_python(page), site).first.click()
+    pause = int(page.locator(".scene").get_attribute("data-step"))
+    page.mouse.dblclick(*centre(page, ".scene-next"))
+    assert page.locator(".scene").get_attribute("data-step") == str(pause + 1)

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.browser.pages import TIMEOUT_MS, block_python, notice
+from tests.browser.pages import TIMEOUT_MS, block_python, notice, replace_code
 from tests.browser.test_course import BLOCK_STORAGE, steps_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -69,6 +69,21 @@ def test_back_returns_to_an_example_that_was_opened_without_an_address(page, sit
     page.locator("#guess:visible").wait_for()
     page.go_back()
     expect(page.locator("#example-title")).to_have_text(title, timeout=TIMEOUT_MS)
+
+
+def test_the_ticks_of_an_unfinished_answer_survive_a_reload(page, site):
+    page.goto(f"{site}/models.html")
+    page.locator("#choices input").first.check()
+    page.reload()
+    assert page.locator("#choices input").first.is_checked()
+
+
+def test_restoring_the_code_of_an_exercise_discards_edits_only_after_a_confirmation(page, site):
+    page.goto(f"{site}/break.html?exercise=no_write_back")
+    replace_code(page, "mine = 1")
+    page.locator("#back").click()
+    page.get_by_role("button", name="Cancel").click()
+    assert page.locator(".cm-content").text_content() == "mine = 1"
 
 
 def test_a_letter_that_a_scene_does_not_show_gives_no_answer(page, site):
