@@ -50,8 +50,8 @@ export class Answers {
 
   /** Whether no class votes. A class must not see the right answer before its last round. */
   get alone() {
-    const { url, chosen, round = 1 } = this.ballot ?? {};
-    return !url && !chosen && round === 1;
+    const { url, chosen, round = 1, has_phones } = this.ballot ?? {};
+    return !url && !chosen && round === 1 && !has_phones;
   }
 
   /** `asked`: the question stands, and nothing has been done yet; `told`: the reason is there. */
@@ -97,9 +97,11 @@ export class Answers {
   /** How many have chosen; how, when the answers are shown. A second round stands beside the first. */
   tell(looks = this.looks) {
     this.looks = looks;
-    const { round = 1, chosen = 0, counts, first = [], url } = this.ballot ?? {};
+    const { url, step } = this.ballot ?? {};
+    const isBehind = step !== undefined && step !== this.shown?.[1]; // the master has not heard of this step yet
+    const { round = 1, chosen = 0, counts, first = [] } = (isBehind ? null : this.ballot) ?? {};
     const votes = found("votes");
-    votes.hidden = !this.asked || (!chosen && !url && !first.length);
+    votes.hidden = !this.asked || (this.alone && !first.length);
     say("votes-said", `${chosen} vote${chosen === 1 ? "" : "s"}${round > 1 ? ` in round ${round}` : ""}`);
     found("votes-show").hidden = looks || !chosen || !!counts;
     found("votes-again").hidden = looks || !counts;

@@ -3,6 +3,7 @@
 import { badge, byLetter, found, h, ms, post, put, say, shortName, undone } from "./dom.js";
 
 let typed = false; // and not yet published: what a person has typed stays
+export let chunkSize = null; // ZooKeeper's
 
 export function wireConfiguration() {
   found("chunk").addEventListener("input", () => { typed = true; });
@@ -27,6 +28,7 @@ export async function publish(size) {
 /** Each pod's copy, and how long after the write it reported it. A pod out of reach keeps its own. */
 export function showConfiguration({ pods, away, config }) {
   if (!config) return;
+  chunkSize = config.chunk_size;
   const input = found("chunk");
   if (!typed && document.activeElement !== input) input.value = config.chunk_size ?? "";
   const all = [...pods, ...away].sort((a, b) => byLetter(a.pod, b.pod));

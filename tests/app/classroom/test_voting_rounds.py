@@ -40,6 +40,20 @@ def test_a_vote_for_an_earlier_visit_to_the_same_step_is_refused(voting, positio
     assert voting.view["chosen"] == 0
 
 
+def test_a_return_to_the_step_that_was_left_finds_its_closed_round(voting, position):
+    voting.vote("0.1", VOTER, "1")
+    voting.advance("show")
+    for position["step"] in (1, 2, 1, 0):
+        voting.lesson_moved()
+    assert (voting.view["chosen"], voting.asked["open"]) == (1, False)
+
+
+def test_a_connected_phone_shows_that_a_class_votes(voting):
+    assert not voting.view["has_phones"]
+    voting.follow(lambda: False)
+    assert voting.view["has_phones"]
+
+
 def test_a_delayed_request_does_not_replace_a_later_choice(voting):
     voting.vote("0.1", VOTER, "1", sequence="8")
     assert voting.vote("0.1", VOTER, "2", sequence="7")["answer"] == 1
@@ -92,7 +106,8 @@ def test_a_ballot_stored_by_release_12_0_keeps_its_votes(position):
     voting = Voting(event_log_with(ballot=stored), lambda: position, lambda: None)
     voting.vote("0.2", "b" * 16, "3")
     voting.advance("show")
-    assert voting.view == {"round": 2, "chosen": 2, "counts": [0, 0, 0, 2], "first": [1, 0, 0, 0]}
+    assert voting.view.items() >= {"round": 2, "chosen": 2}.items()
+    assert (voting.view["counts"], voting.view["first"]) == ([0, 0, 0, 2], [1, 0, 0, 0])
 
 
 @pytest.mark.parametrize("damage", [{"step": len(LESSON)}, {"step": -1}, {"step": "1"}, {"clicks": 99}])
