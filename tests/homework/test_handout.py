@@ -11,6 +11,8 @@ import pytest
 
 from homework.grading.isolated_run import load_assignment
 from homework.instructor import handout_texts
+from homework.instructor.gradebook_columns import Choices
+from homework.instructor.grading_plan import make_plan
 from homework.instructor.handout import write as write_handout
 from lab.course_modules import DEMOS
 from lab.zookeeper.docker_backend import connect
@@ -143,10 +145,7 @@ def test_every_make_command_in_a_page_is_a_target(handout):
         for target in re.findall(r"`make ([a-z-]+)", "`".join([prose(page), *commands(page)]))
     }
     assert ("commands.md", "homework") in named
-    assert {(page, target) for page, target in named if target not in targets} == {
-        ("install.md", "site"),
-        ("install.md", "pages"),
-    }
+    assert {(page, target) for page, target in named if target not in targets} == set()
 
 
 def test_no_link_is_broken(handout):
@@ -163,7 +162,8 @@ def test_a_page_differs_from_the_original_only_in_its_links(handout):
 
     pages = [page.relative_to(handout) for page in handout.glob("docs/**/*.md")]
     assert Path(TUTORIAL) in pages
-    assert [page.name for page in pages if words(handout / page) != words(ROOT / page)] == ["commands.md"]
+    changed = {page.name for page in pages if words(handout / page) != words(ROOT / page)}
+    assert changed == {"commands.md", "install.md"}
 
 
 def test_code_that_looks_like_a_link_is_kept(handout):
@@ -187,6 +187,13 @@ def handout_of_pair(tmp_path_factory):
 def test_a_handout_has_neither_the_site_nor_the_instructors_tools_nor_another_module(handout_of_pair):
     folders = "browser", "homework/instructor", "docs/generate", "docs/teaching", "docs/examples/commit"
     assert [name for name in folders if (handout_of_pair / name).exists()] == []
+
+
+def test_an_untouched_handout_that_is_handed_in_gets_zero(handout_of_pair, tmp_path):
+    (tmp_path / "class").mkdir()
+    (tmp_path / "class" / "student").symlink_to(handout_of_pair)
+    (task,) = make_plan(tmp_path / "class", "pair", None, Choices(), tmp_path).tasks
+    assert (task.description, task.problem) == ("homework/pair.py", "")
 
 
 def test_a_handout_refuses_the_instructors_commands_in_a_line(handout_of_pair):

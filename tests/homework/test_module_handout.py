@@ -60,6 +60,13 @@ def test_a_correct_solution_runs_the_demo_and_gets_full_marks(handout, tmp_path)
 
 
 @pytest.mark.slow
+def test_the_grader_reads_and_names_the_file_of_the_readme(handout):
+    process = python("-m", "homework", "commit", cwd=handout)
+    assert f"grading {handout / 'docs' / 'examples' / 'commit' / 'commit.py'}" in process.stderr
+    assert not (handout / "commit.py").exists()
+
+
+@pytest.mark.slow
 def test_a_file_that_only_the_reference_imports_is_left_out(tmp_path):
     module = tmp_path / "module"
     module.mkdir()

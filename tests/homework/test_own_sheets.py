@@ -204,6 +204,14 @@ def test_each_member_of_a_team_gets_its_grade():
     assert graded == text.format(10, 50)
 
 
+def test_a_team_whose_number_is_on_the_sheet_cannot_be_skipped():
+    text, choices = (
+        "Name,Team,Grade\nAlice,1,\nBob,10,\n",
+        {"match_columns": ["Team"], "skip_unmatched": True},
+    )
+    assert '"team10"' in refusal({"1": 10, "team10": 50}, text, **choices)
+
+
 def test_a_team_in_a_merged_cell_is_refused():
     text = "Team,Name,Grade\nRed,Alice,\n,Bob,\nBlue,Carol,\n,Dan,\n"
     assert "fill in each" in refusal({"Red": 10, "Blue": 50}, text, match_columns=["Team"])
@@ -222,7 +230,10 @@ def test_a_namesake_is_identified_by_the_id_beside_the_name():
     [
         ("Erin Elm", "Erin Elm,,\nErin Elm,,", "several rows"),
         ("Erin Elm_Femi Fir", "Erin Elm,Femi Fir,\nFemi Fir,,", "several rows"),
-        ("Elm Erin", "Erin Elm,,", "another order"),
+        ("Elm Erin", "Erin Elm,,", "some of its words"),
+        ("Erin Elm and Femi Fir", "Erin Elm,,\nFemi Fir,,", "some of its words"),
+        ("Erin Elm, Femi Fir", "Erin Elm,,\nFemi Fir,,", "some of its words"),
+        ("Erin Elm", "Erin M. Elm,,", "some of its words"),
         ("Bob_Birch", "", "the same row"),
     ],
 )
