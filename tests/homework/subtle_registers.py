@@ -4,6 +4,14 @@ from tests.homework.register_answers import RIGHT
 
 _IMPORTS = "import itertools, time\nfrom app.errors import InDoubt, Refused\n"
 _CORRECT = {
+    "pickles its own class": """
+import collections, pickle, types
+Entry = collections.namedtuple("Entry", "number writer value")
+json = types.SimpleNamespace(
+    dumps=lambda record: pickle.dumps(Entry(*record)).hex(),
+    loads=lambda text: list(pickle.loads(bytes.fromhex(text))),
+)
+""",
     "doubles its pause": """
 from time import sleep
 class Register(Register):

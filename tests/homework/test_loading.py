@@ -141,3 +141,12 @@ def test_a_helper_that_is_imported_from_its_package_is_loaded_afresh(tmp_path, m
     finally:
         for name in ("handed_in", "handed_in.helper"):
             sys.modules.pop(name, None)
+
+
+@pytest.mark.parametrize("start", ["class Entry: pass", "from records import Entry"], ids=["main", "helper"])
+def test_each_load_unpickles_its_own_class(start, tmp_path):
+    (tmp_path / "records.py").write_text("class Entry: pass", encoding="utf-8")
+    copies = "import pickle\ndef copied(): return type(pickle.loads(pickle.dumps(Entry())))"
+    (tmp_path / "mine.py").write_text(f"{start}\n{copies}", encoding="utf-8")
+    first, second = (load_submission(tmp_path / "mine.py") for _ in range(2))
+    assert first.copied() is first.Entry is not second.Entry is second.copied()
