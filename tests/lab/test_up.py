@@ -23,7 +23,8 @@ from tests.conftest import laboratory, nobody_listens, until
 from tests.lab.supervisor import NEW_MASTER_S, RUN_S, RunningLab, alive, get_with_retries, supervisor
 from tests.prerequisites import require_zookeeper
 
-SMALL = ("--workers", "3", "--servers", "1", "--port", "0")
+SMALL = ("--workers", "3", "--port", "0")
+ONE_SERVER = ("--servers", "1")
 # These save the start of a worker or two, where the number of workers is not the point.
 TWO, ONE = ((*SMALL, "--workers", count) for count in "21")
 CLASS_URL = "https://class.example.org"
@@ -34,7 +35,9 @@ def cluster():
     """Start one `lab up` that the tests share. It restarts workers that are killed."""
     require_zookeeper()
     with supervisor() as opened:
-        running = RunningLab(opened.start("up", *SMALL, "--restart", "--json", CLASS_URL=CLASS_URL))
+        running = RunningLab(
+            opened.start("up", *SMALL, *ONE_SERVER, "--restart", "--json", CLASS_URL=CLASS_URL)
+        )
         yield running
         assert running.end() == 0
 
@@ -291,7 +294,7 @@ def test_min_nodes_is_chosen_from_the_number_of_workers(monkeypatch, count, need
 def test_a_larger_lab_needs_only_three_workers_for_an_upload():
     require_zookeeper()
     with supervisor() as opened:
-        running = RunningLab(opened.start("up", *SMALL, "--workers", "4", "--json"))
+        running = RunningLab(opened.start("up", *SMALL, *ONE_SERVER, "--workers", "4", "--json"))
         environ = Path(f"/proc/{running.announced['workers'][0]['pid']}/environ").read_bytes()
         running.end()
     assert b"MIN_NODES=3" in environ.split(b"\0")
