@@ -22,7 +22,7 @@ CLUSTER = {
     "-l app=zk-app -o name": {"output": "pod/a\n" * 5},
     "spec.nodeName": {"output": "n2"},
     "get /epoch": {"errors": "Insufficient permission : /epoch\n", "status": 1},
-    "python3 -c": {"errors": "denied request: a worker changes its own pod only\n", "status": 1},
+    "OwnPod": {"errors": "denied request: a worker changes its own pod only\n", "status": 1},
 }
 OURS = {"docker.io/library/zk-app:latest": "[]"}  # built from the same files, without a label
 NONE = {"config current-context": {"status": 1, "errors": "error: current-context is not set\n"}}
