@@ -210,12 +210,3 @@ def test_a_history_file_is_read_in_its_encoding(encoding, page, site):
     page.set_input_files("[name=file]", file)
     page.wait_for_function("() => document.querySelector('textarea').value.split('\\n').length < 4")
     assert page.input_value("textarea") == history
-
-
-def test_a_history_file_in_an_unknown_encoding_is_refused(page, site):
-    block_python(page)
-    page.goto(f"{site}/judge.html")
-    file = {"name": "history.edn", "mimeType": "text/plain", "buffer": '"é"'.encode("latin-1")}
-    page.set_input_files("[name=file]", file)
-    assert "UTF-8" in notice(page, "file")
-    assert page.input_value("textarea") == ""

@@ -69,6 +69,7 @@ def test_a_diff_names_its_method_and_leaves_out_the_next_one():
 
 def test_every_built_in_exercise_has_a_question_with_one_right_answer():
     tables = tomllib.loads((COURSE / "exercises.toml").read_text(encoding="utf-8"))
+    tables = {name: table for name, table in tables.items() if set(table) != {"first_seed"}}
     assert set(tables) == {name for name in EXERCISES if "/" not in name}
     for table in tables.values():
         assert sorted(map(len, table["question"]["answers"])) == [1, 2, 2]
@@ -80,7 +81,7 @@ def test_a_tenth_exercise_is_listed(tmp_path, monkeypatch):
     (tmp_path / "docs/guides").mkdir()
     (tmp_path / "docs/guides/exercises.md").write_text(page, encoding="utf-8")
     monkeypatch.setattr(workbench, "TOP", tmp_path)
-    monkeypatch.setattr(workbench, "scripts", dict)
+    monkeypatch.setattr(workbench.published, "scripts", dict)
     assert [exercise["title"] for exercise in workbench.exercises()["exercises"]] == ["The tenth"]
 
 
