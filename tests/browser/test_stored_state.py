@@ -1,9 +1,8 @@
 """These tests check that every tab shows what is stored, and that nothing is lost without a question."""
 
 import pytest
-from playwright.sync_api import expect
 
-from tests.browser.pages import TIMEOUT_MS, block_python, notice, replace_code
+from tests.browser.pages import block_python, notice, replace_code
 from tests.browser.test_course import BLOCK_STORAGE, steps_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -68,7 +67,8 @@ def test_back_returns_to_an_example_that_was_opened_without_an_address(page, sit
     page.locator("#next-example").click()
     page.locator("#guess:visible").wait_for()
     page.go_back()
-    expect(page.locator("#example-title")).to_have_text(title, timeout=TIMEOUT_MS)
+    page.locator("#feedback:visible").wait_for()
+    assert page.locator("#example-title").text_content() == title
 
 
 def test_the_ticks_of_an_unfinished_answer_survive_a_reload(page, site):
@@ -126,6 +126,11 @@ def typed_history(page, site):
     return page.locator("textarea")
 
 
+def history_text(page):
+    page.wait_for_function("() => document.getElementById('options').onsubmit")
+    return page.input_value("textarea")
+
+
 def choose_file(page, content):
     page.locator("[name=file]").set_input_files(
         {"name": "h.txt", "mimeType": "text/plain", "buffer": content}
@@ -134,16 +139,16 @@ def choose_file(page, content):
 
 def test_a_typed_history_survives_a_reload(typed_history, page):
     page.reload()
-    expect(typed_history).to_have_value(TYPED, timeout=TIMEOUT_MS)
+    assert history_text(page) == TYPED
 
 
 def test_editing_a_linked_history_keeps_the_typed_one(typed_history, page, site):
     page.goto("about:blank")
     page.goto(f"{site}/judge.html#history=P1%3A+W(x)b")
-    expect(typed_history).to_have_value("P1: W(x)b", timeout=TIMEOUT_MS)
+    assert history_text(page) == "P1: W(x)b"
     typed_history.fill("P1: W(x)c")
     page.goto(f"{site}/judge.html")
-    expect(typed_history).to_have_value(TYPED, timeout=TIMEOUT_MS)
+    assert history_text(page) == TYPED
 
 
 def test_a_refused_file_keeps_the_typed_history(typed_history, page):
