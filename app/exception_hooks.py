@@ -21,9 +21,9 @@ from eventlet.green import threading as green_threading
 from eventlet.hubs import hub
 from kazoo.handlers import eventlet as kazoo_handler
 
-from app._project.folders import TOP
 from app.concurrency import Notify
 from app.errors import AppError, BadSettingError
+from app.project.folders import TOP
 from app.zookeeper import client as zk
 
 _MAX_MESSAGE_CHARS = 200

@@ -20,7 +20,7 @@ from app import jobs
 from app.jobs import on_dask
 from proof.bench.cluster import BenchmarkCluster
 from proof.bench.image_baseline import picture
-from proof.common.worker_cluster import upload_form
+from proof.worker_cluster import upload_form
 
 # Each load is an image size in megapixels and the rows per task. An image of 1 MP has 1,000 rows. Each band
 # of rows needs two tasks: one counts its levels, and the other equalizes it.

@@ -13,7 +13,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from app.demo.run_root import remove_tree
+from app.harness.run_root import remove_tree
 from app.zookeeper import client as zk
 
 SIZES = (100, 1_000, 10_000, 100_000, 1_000_000)

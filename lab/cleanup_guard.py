@@ -38,7 +38,7 @@ class GuardedDirectory:
         # Imported here, because the guard runs this file as a script and cannot import other modules of ours.
         from app.os_support import IS_POSIX, WSL_HINT
         from lab.interrupts import SIGNALS
-        from lab.zookeeper.ensemble import EnsembleError, UnavailableError
+        from lab.real_servers.ensemble import EnsembleError, UnavailableError
 
         if not IS_POSIX:
             raise UnavailableError(WSL_HINT)

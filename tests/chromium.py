@@ -44,7 +44,7 @@ def browser(tmp_path_factory):
         pytest.importorskip("playwright.sync_api")
     from playwright.sync_api import sync_playwright
 
-    from proof.common.chromium import REMEDY, find_chromium, launch
+    from proof.chromium import REMEDY, find_chromium, launch
 
     program = find_chromium()
     if program is None:

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab._testing.servers import startable_kind
+from lab.pytest_plugin.servers import startable_kind
 
 NO_ZOOKEEPER = (
     "real ZooKeeper servers are needed: start Docker, or install ZooKeeper "

@@ -23,7 +23,7 @@ from kazoo.handlers.eventlet import SequentialEventletHandler
 from app.zookeeper import client as zk
 from app.zookeeper.environment import current_environment
 from app.zookeeper.reconcile import Reconciler
-from lab._testing.servers import chosen_kind
+from lab.pytest_plugin.servers import chosen_kind
 from tests import simulated_run
 
 NEVER_S = 3600.0

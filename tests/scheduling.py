@@ -50,7 +50,6 @@ _FAST_TOGETHER = {
         "tests/app/worker/",
         "tests/app/zookeeper/test_link.py",
         "tests/app/zookeeper/test_client.py",
-        "tests/app/demo/test_lecture_note_functions.py",
         "tests/app/demo/test_options.py",
         "tests/app/demo/test_show_znode.py",
     )

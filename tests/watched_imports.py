@@ -8,7 +8,7 @@ import sys
 import traceback
 from importlib import import_module
 
-from app._project.folders import EXAMPLES, PACKAGES
+from app.project.folders import EXAMPLES, PACKAGES
 
 # Python's audit events for changing files, starting processes and using the network.
 EFFECTS = (

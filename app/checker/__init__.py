@@ -17,7 +17,7 @@ Checks:
     check_all_models             checks a history against every consistency model
     consistency_models           decides each model, and finds a minimal witness
     textbook_models              the models of the textbook's chapter, for a history in its notation
-    _models                      the algorithms behind these three
+    model_algorithms             the algorithms behind these three
     order_search                 ordering constraints and the search that decide the models
     convergence                  monotonic reads and convergence of replicas that report versions
     durability                   acknowledged transactions are stored, and aborted transactions are not
@@ -28,7 +28,7 @@ History files:
     json_lines                   reads this project's JSON lines
     edn_reader                   reads EDN
     textbook_notation            reads the textbook's notation, such as P1: W(x)a
-    _textbook                    the spellings and layouts of that notation
+    typed_histories              the spellings and layouts of that notation
     log_lines                    reads Jepsen's history.txt and logs
     jepsen                       pairs Jepsen's invocations with their completions
     imported_history             a history with an account of everything else in its file

@@ -11,14 +11,14 @@ from dataclasses import replace
 from itertools import islice, product
 from typing import Literal, TypeAlias
 
-from app.checker._textbook.screens import TAB_DOUBT
-from app.checker._textbook.spellings import ASKED
 from app.checker.check_all_models import GUARANTEES, Finding, Guarantee, _Checks
 from app.checker.consistency_models import MODELS, STEP_BUDGET, recorded_versions
 from app.checker.history import INITIAL_WRITER, History, Operation, Value, writes
 from app.checker.imported_history import Times
 from app.checker.operation_descriptions import UntimedFormatter, pluralize
 from app.checker.order_search import NumberedEvents
+from app.checker.typed_histories.screens import TAB_DOUBT
+from app.checker.typed_histories.spellings import ASKED
 
 TextbookModel: TypeAlias = Literal["strict", Guarantee]
 TEXTBOOK_MODELS: tuple[TextbookModel, ...] = ("strict", *GUARANTEES)

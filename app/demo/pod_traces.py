@@ -2,8 +2,8 @@
 
 import time
 
-from app.cluster.demo_messages import machine_id
 from app.demo.pod_client import PodClient
+from app.demo.worker_service.messages import machine_id
 from app.errors import AppError
 from app.trace import hooks
 from app.trace.recording import import_events

@@ -4,8 +4,8 @@ The format is described in docs/reference/traces.md. The modules ``format`` and 
 nor eventlet.
 """
 
-from app.trace._causal_events import trace_client, trace_replica
-from app.trace._fault_table import ENDINGS, FAULTS, active_after, ends, is_blocked, kind_of, label_of
+from app.trace.causal_events import trace_client, trace_replica
+from app.trace.fault_table import ENDINGS, FAULTS, active_after, ends, is_blocked, kind_of, label_of
 
 __all__ = [
     "ENDINGS",

@@ -1,6 +1,6 @@
 """This module tells the events that end a fault from the events that inject one, in histories and traces."""
 
-from app.trace._fault_table import ENDINGS, first_word
+from app.trace.fault_table import ENDINGS, first_word
 
 
 def ends_fault(name: str) -> bool:

@@ -11,18 +11,18 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from app._project import folders
-from app._project.toml_files import TomlError
+from app.project import folders
+from app.project.toml_files import TomlError
 from browser.build import published
-from browser.build._course_files import (
+from browser.build.course_files import (
     CHAPTERS_FILE,
     Entry,
     course_settings as course_settings,
     listed_levels,
 )
-from browser.build._quoted_code import script_of
 from browser.build.locations import OWN_PAGES, SOURCE
 from browser.build.published import lessons
+from browser.build.quoted_code import script_of
 from proof.mutants import EXERCISES
 
 RECORDED_PARTS = ("watch", "predict")

@@ -3,11 +3,11 @@
 import html
 from pathlib import Path
 
-from browser.build._quoted_code import shown_files
 from browser.build.command_links import address
 from browser.build.output_folder import BuildError
 from browser.build.pages import site_header
 from browser.build.python_packs import is_copy_of_assignment
+from browser.build.quoted_code import shown_files
 from docs.generate import pages
 
 HEAD = (

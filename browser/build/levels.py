@@ -12,14 +12,14 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from app._project.toml_files import TomlError
-from browser.build._course_files import LEVELS_FILE, Entry, listed_levels
-from browser.build._level_graphs import explore, packed
-from browser.build._quoted_code import quotation
-from browser.build._reuse import cached
+from app.project.toml_files import TomlError
+from browser.build.cache_reuse import cached
 from browser.build.chapters import chapters
+from browser.build.course_files import LEVELS_FILE, Entry, listed_levels
+from browser.build.level_graphs import explore, packed
 from browser.build.locations import BUILD, CACHE, TOP
 from browser.build.output_folder import BuildError
+from browser.build.quoted_code import quotation
 from lab.scenarios import Level, ScenarioError
 
 _OPENING = "opening"  # in place of a chapter, for the first level if only the first screen shows it
@@ -53,7 +53,7 @@ def entries() -> list[Entry]:
 @cache
 def _code_digest() -> str:
     files = [file for pattern in _CODE for file in sorted(TOP.glob(pattern))]
-    files += [BUILD / "_level_graphs.py", TOP / "requirements.lock"]
+    files += [BUILD / "level_graphs.py", TOP / "requirements.lock"]
     return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
 

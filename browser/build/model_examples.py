@@ -5,9 +5,9 @@ from typing import Any, Self
 
 from pydantic import model_validator
 
-from app._project.toml_files import Table, TomlError, read_toml
 from app.checker.history import HistoryError
 from app.checker.textbook_notation import read_textbook_notation
+from app.project.toml_files import Table, TomlError, read_toml
 from browser.build.levels import winning_histories
 from browser.build.locations import TOP
 from browser.build.output_folder import BuildError

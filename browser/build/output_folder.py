@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from app._project.toml_files import TomlError
+from app.project.toml_files import TomlError
 from proof.mutants import PatchError
 
 MINIMUM_NODE = 18  # "engines" in the package.json of both Pyodide and esbuild

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from app._project.folders import FOR_EXERCISES
+from app.project.folders import FOR_EXERCISES
 from app.trace.format import Trace
 from app.trace.reader import load_trace
 from browser.build.locations import TOP

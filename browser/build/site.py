@@ -16,7 +16,7 @@ from importlib import metadata
 from pathlib import Path
 
 from browser.build import links, published
-from browser.build._reuse import cached
+from browser.build.cache_reuse import cached
 from browser.build.documentation import write_docs
 from browser.build.levels import write_levels
 from browser.build.locations import BUILD, CACHE, SHIMS, TOP

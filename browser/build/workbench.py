@@ -9,8 +9,8 @@ from typing import Any
 
 from pydantic import field_validator
 
-from app._project import folders
-from app._project.toml_files import Table, TomlError, read_toml
+from app.project import folders
+from app.project.toml_files import Table, TomlError, read_toml
 from browser.build import published
 from browser.build.locations import COURSE, TOP
 from browser.build.prose import from_docs, task_of

@@ -75,6 +75,6 @@ def orders(timeline: str) -> int:
     Args:
         timeline: The path to which the timeline is written.
     """
-    from proof import schedules
+    from proof import model_check
 
-    return 0 if schedules.run(Namespace(steps=False, timeline=Path(timeline))) == "held" else 1
+    return 0 if model_check.run(Namespace(steps=False, timeline=Path(timeline))) == "held" else 1

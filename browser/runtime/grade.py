@@ -15,8 +15,8 @@ from io import StringIO
 from pathlib import Path
 from runpy import run_path
 
-from app._project.folders import IGNORE_CWD
 from app.checker.verdict import Verdict
+from app.project.folders import IGNORE_CWD
 from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.console import LABELS, report
 from homework.grading.grader import FunctionRuns, portability_warnings, results_after_each_step
@@ -29,7 +29,7 @@ from homework.grading.isolated_run import (
 )
 from homework.grading.result import FunctionResult, Result, StepName
 from homework.grading.rubric import Run
-from homework.grading.submission._streams import own_streams
+from homework.grading.submission.streams import own_streams
 from lab.course_modules import EXAMPLES
 from proof.mutants import TOP
 

@@ -1,4 +1,4 @@
-// This module talks to the web worker that runs a student's code for the board (browser/runtime/_attack.py).
+// This module talks to the web worker that runs a student's code for the board (browser/runtime/attack.py).
 
 /**
  * @typedef {object} Connection
@@ -81,7 +81,7 @@ export class AttackWorker {
   async #connect() {
     const ready = this.#nextReply();
     const own = this.#waiting;
-    const started = this.#python.run({ act: "browser.runtime._attack:serve", given: [] }, (news) => {
+    const started = this.#python.run({ act: "browser.runtime.attack:serve", given: [] }, (news) => {
       if (isCurrent) this.#hear(news);
     });
     let isCurrent = true;

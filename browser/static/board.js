@@ -1,5 +1,5 @@
 // This module draws a position of a game: the processes, the messages between them, and the history.
-// lab/scenarios/_frames.py makes the frames. A page that uses the board also needs board.css.
+// lab/scenarios/frames.py makes the frames. A page that uses the board also needs board.css.
 
 import { arrange } from "./board_layout.js";
 import { movements } from "./board_motion.js";

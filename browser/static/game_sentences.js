@@ -4,7 +4,7 @@ import { spoken, worded } from "./board_parts.js";
 
 /** @typedef {import("./board.js").Frame} Frame */
 
-/** What each fault does, for the moves of lab/scenarios/_moves.py. @type {[RegExp, string][]} */
+/** What each fault does, for the moves of lab/scenarios/shared_moves.py. @type {[RegExp, string][]} */
 const FAULTS = [
   [/^crash (\w+)$/, "$1 crashes"],
   [/^restart (\w+)$/, "$1 starts again"],

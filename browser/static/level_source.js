@@ -1,4 +1,4 @@
-// This module plays a level from the graph of its positions, which browser/build/_level_graphs.py has packed.
+// This module plays a level from the graph of its positions, which browser/build/level_graphs.py has packed.
 
 import { download } from "./diagnosis.js";
 import { showNotice } from "./notices.js";

@@ -6,7 +6,7 @@ import { coloured } from "./board_parts.js";
 import { element } from "./dom.js";
 
 /**
- * A scene as browser/build/_scenes.py records it.
+ * A scene as browser/build/scene_recording.py records it.
  * @typedef {object} Scene
  * @property {{sentence: string, frame: import("./board.js").Frame, numbers: string[] | null}[]} steps
  * @property {number | null} pause the index of the step at which a question is asked

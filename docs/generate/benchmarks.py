@@ -10,7 +10,7 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from app._project.folders import TOP
+from app.project.folders import TOP
 from proof.bench.results import label
 
 PAGE, REPORT = TOP / "docs" / "reference" / "benchmarks.md", TOP / "bench-results" / "bench.json"

@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from playwright.sync_api import sync_playwright
 
 from lab.course_modules import TOP
-from proof.common.chromium import REMEDY, find_chromium, launch
+from proof.chromium import REMEDY, find_chromium, launch
 
 FOLDER = TOP / "docs" / "diagrams"
 # For each diagram: its demo, and whether it shows only the steps around the violation.

@@ -8,7 +8,7 @@ With ``--check`` nothing is written, and the exit status is 1 if the page is sta
 import re
 import sys
 
-from app._project.folders import TOP
+from app.project.folders import TOP
 
 PAGE = TOP / "docs" / "guides" / "exercises.md"
 # Matches a diff block and the command after it, which names the exercise.

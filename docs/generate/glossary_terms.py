@@ -6,7 +6,7 @@ Run it as ``python -m docs.generate.glossary_terms``.
 import json
 import re
 
-from app._project.folders import TOP
+from app.project.folders import TOP
 
 WORDS = TOP / "app" / "web" / "static" / "words.js"
 # In the glossary's order.

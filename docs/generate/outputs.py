@@ -15,7 +15,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from app._project.folders import TOP
+from app.project.folders import TOP
 from docs.generate.verdicts import with_current_verdicts
 
 PAGE = TOP / "docs" / "guides" / "scripts-and-tours.md"

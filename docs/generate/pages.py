@@ -12,11 +12,11 @@ from importlib import metadata
 from itertools import filterfalse
 from pathlib import Path
 
-from app._project.folders import TOP
+from app.project.folders import TOP
 from docs.generate.html_docs import DocsError as DocsError
 from docs.generate.outputs import markdown_pages
 from lab.project_files import project_files
-from proof.common import chromium
+from proof import chromium
 
 INTO = TOP / "pages"
 MERMAID = Path(sys.prefix) / "mermaid.min.js"  # the Makefile puts it into the virtual environment

@@ -9,10 +9,10 @@ from pathlib import Path
 from types import ModuleType
 from typing import TypeAlias
 
-from app._project.protocols import CAUSAL
+from app.project.protocols import CAUSAL
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading._edge_inputs import BOUNDARIES, separate
-from homework.grading._growth import work_grows
+from homework.grading.edge_inputs import BOUNDARIES, separate
+from homework.grading.growth import work_grows
 
 _Vector: TypeAlias = tuple[int, ...]
 

@@ -6,11 +6,11 @@ from functools import partial
 from itertools import product
 from types import ModuleType
 
-from app._project.protocols import PRIMARY_BACKUP
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Ack, Digest
+from app.project.protocols import PRIMARY_BACKUP
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading._edge_inputs import BOUNDARIES, separate
+from homework.grading.edge_inputs import BOUNDARIES, separate
 
 
 class _StatedEpoch(Epoch):

@@ -6,10 +6,10 @@ from functools import cache, partial
 from itertools import cycle
 from types import ModuleType
 
-from app._project.protocols import QUORUM
 from app.consistency.engine.versions import UNWRITTEN, Version, Versioned
+from app.project.protocols import QUORUM
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading._edge_inputs import BOUNDARIES, separate
+from homework.grading.edge_inputs import BOUNDARIES, separate
 
 OLD, NEW = Versioned(Version(2, "k"), b"green"), Versioned(Version(3, "c"), b"blue")
 # Two writers have chosen the same counter.

@@ -6,7 +6,7 @@ from types import ModuleType, SimpleNamespace
 from typing import Any
 
 from app.errors import InDoubt, Refused
-from homework.grading._call_limits import EndlessLoop
+from homework.grading.call_limits import EndlessLoop
 from homework.grading.submission import load_submission
 
 NO_RESULT = (InDoubt, Refused)

@@ -11,7 +11,6 @@ from fractions import Fraction
 from itertools import accumulate, pairwise
 
 from homework.grading import POINTS
-from homework.grading._weights import Weights, load_weights
 from homework.grading.result import (
     STEP_TITLES,
     Counterexample,
@@ -21,6 +20,7 @@ from homework.grading.result import (
     StepResult,
     StepStatus,
 )
+from homework.grading.weights import Weights, load_weights
 
 # The part of its share of the test cases that a function earns. Every other status earns nothing.
 CREDIT: dict[FunctionStatus, Fraction] = {

@@ -8,7 +8,7 @@ from types import ModuleType
 from typing import Any
 
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading._edge_inputs import BOUNDARIES, separate
+from homework.grading.edge_inputs import BOUNDARIES, separate
 
 ADA, BOB = 1001, 1002  # the session ids of two workers
 # A real session id has 64 bits, and can be negative. These differ from the first in one bit, or in the sign.

@@ -22,13 +22,20 @@ from docker.errors import APIError, ImageNotFound
 from docker.models.containers import Container
 from docker.types import LogConfig, Mount
 
-from app._project.shell import quoted
+from app.project.shell import quoted
 from homework.instructor.batch_grading import grader_arguments
 from homework.instructor.grading_limits import MAX_OUTPUT_BYTES, MEMORY_LIMIT_BYTES, TIME_LIMIT_S
 from homework.instructor.submissions import Task
 from lab.course_modules import TOP
-from lab.zookeeper.docker_backend import RUN_LABEL, connect, engine_errors, labels_of, remove, remove_orphans
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers.docker_backend import (
+    RUN_LABEL,
+    connect,
+    engine_errors,
+    labels_of,
+    remove,
+    remove_orphans,
+)
+from lab.real_servers.ensemble import UnavailableError
 
 IMAGE = "zk-app:latest"  # the worker's image has every library that the grader needs
 _PROJECT, _SOLUTION = "/project", "/solution"

@@ -10,7 +10,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NoReturn
 
-from app._project.folders import EXERCISES
 from app.checker.verdict import Verdict
 from app.demo.console_output import Story
 from app.demo.demo_run import exit_process
@@ -18,10 +17,11 @@ from app.demo.options import STANDARD_OUTPUT, Options, parse
 from app.demo.result_report import INTERRUPTED, USAGE, report_verdict
 from app.demo.timeline_option import require_writable
 from app.errors import AppError
+from app.project.folders import EXERCISES
 from lab.scenarios import BadMove, Game, Scenario
-from lab.scenarios._command import write_recordings
-from lab.scenarios._screen import Screen
-from lab.scenarios._transcript import final_verdict, play_lines, start_game
+from lab.scenarios.command import write_recordings
+from lab.scenarios.screen import Screen
+from lab.scenarios.transcripts import final_verdict, play_lines, start_game
 
 
 def run(name: str) -> NoReturn:

@@ -33,7 +33,7 @@ from kazoo.protocol.states import KeeperState
 from app.errors import ServerPolicyError
 from app.zookeeper import client as zk
 from app.zookeeper.tracing import TracedClient, TracedConnection
-from lab.simulated import _access_lists, zookeeper_server as servers
+from lab.simulated import access_lists, zookeeper_server as servers
 from lab.simulated.clock import OrderedSet, SimulationStuck, after, now_s
 from lab.simulated.network import SimulatedLink
 from lab.simulated.replicated_log import SimulatedEnsemble
@@ -224,7 +224,7 @@ def _unsupported_feature(request: Any) -> str | None:
         return f"add_auth with the scheme {request.scheme!r}"
     for part in _parts(request):
         for entry in getattr(part, "acl", None) or getattr(part, "acls", None) or ():
-            if entry.id.scheme in _access_lists.UNSUPPORTED_SCHEMES:
+            if entry.id.scheme in access_lists.UNSUPPORTED_SCHEMES:
                 return f"an access list with the scheme {entry.id.scheme!r}"
     return None
 

@@ -16,9 +16,9 @@ scaling         how the protocols scale: the exponent of a power law, and the bo
 worker_speed    five worker processes: uploads and their scaling, idle cost, and failover
 trace_cost      the processor time that recording a trace adds
 replay_cost     the replay viewer against the plain timeline
-_script_cost    a run of each script
-_fixture_cost   the pytest fixture, with the tests in _fixture_workloads
-_commands       the times of a whole command
+script_cost     a run of each script
+fixture_cost    the pytest fixture, with the tests in fixture_workloads
+command_timing  the times of a whole command
 defaults        the default number of samples
 sampling        sampling and result types
 cluster         the worker processes and their client
@@ -35,10 +35,10 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import app  # noqa: F401 (imported before eventlet, which would otherwise print a warning)
-from app._project.shell import quoted_program
 from app.command_hints import python_command
+from app.project.shell import quoted_program
 from proof.bench.defaults import SAMPLES
-from proof.common import AddNames, name_list_type, number_in_range, output_folder
+from proof.options import AddNames, name_list_type, number_in_range, output_folder
 
 SUMMARY = "Benchmark the protocols and the workers: latency against raw ZooKeeper calls, and scaling."
 # The sections, in the order in which they run.

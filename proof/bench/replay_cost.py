@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING
 
 from app.viewer.__main__ import main as write_page
 from lab.course_modules import TOP
-from proof.common.chromium import find_chromium, launch
+from proof.chromium import find_chromium, launch
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser

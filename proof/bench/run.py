@@ -15,11 +15,11 @@ from app.zookeeper import client as zk
 from lab.console import print_to_stderr
 from lab.workers import WorkersError
 from proof.bench import causal, protocols, replay_section, scaling, scenario_cost, trace_cost, worker_speed
-from proof.bench._fixture_cost import fixture
-from proof.bench._script_cost import scripts
 from proof.bench.cluster import BenchmarkCluster, _has_proc
+from proof.bench.fixture_cost import fixture
 from proof.bench.results import BenchmarkResults
 from proof.bench.sampling import Effort, Measured
+from proof.bench.script_cost import scripts
 
 _PROTOCOLS: Mapping[str, Callable[[str, Effort], Measured]] = {
     "primary-backup": protocols.primary_backup,

@@ -18,7 +18,7 @@ import time
 from pathlib import Path
 
 from app.command_hints import command_hint
-from proof.common import number_in_range
+from proof.options import number_in_range
 
 SUMMARY = "Inject random faults into real workers and servers, and check that nothing is lost or duplicated."
 MINUTES = 2.0

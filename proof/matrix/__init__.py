@@ -16,8 +16,8 @@ import os
 import sys
 import time
 
-from proof.common import AddNames, name_list_type, output_folder
 from proof.matrix.mechanisms import NAMES
+from proof.options import AddNames, name_list_type, output_folder
 
 SUMMARY = "Measure which consistency guarantees each replication mechanism keeps, with and without faults."
 

@@ -11,7 +11,7 @@ import argparse
 import sys
 from pathlib import Path
 
-from proof.common import number_in_range, output_folder
+from proof.options import number_in_range, output_folder
 
 SUMMARY = "Run mutation tests: add one deliberate bug at a time, and check that the simulation finds it."
 SECONDS = 60.0

@@ -6,7 +6,7 @@ The search for a violation records nothing. A seed determines its run, so the ru
 from collections.abc import Callable
 from dataclasses import replace
 
-from app._project.protocols import PROTOCOLS
+from app.project.protocols import PROTOCOLS
 from proof.simulation.harness import RunResult, RunSpec
 
 _WITH_ODD_VALUES = [name for name, protocol in PROTOCOLS.items() if protocol.has_odd_values]

@@ -18,7 +18,7 @@ ASKING = {
     "app/demo/__main__.py",
     "app/__init__.py",
     "app/demo/console_output.py",
-    "proof/cluster/steps.py",
+    "proof/on_kubernetes/steps.py",
 }
 # What these files write or measure belongs to a clone.
 OF_CLONES = {

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from app import command_hints
-from app._project import shell
 from app.demo.console_output import look_command
+from app.project import shell
 from homework.instructor import containers
 from lab import check
 from tests.conftest import nobody_listens

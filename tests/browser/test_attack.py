@@ -5,10 +5,10 @@ import json
 import pytest
 
 from browser.build import levels, workbench
-from browser.runtime._attack import Attack, answer
+from browser.runtime.attack import Attack, answer
 from homework.grading.counterexamples import search
 from homework.grading.isolated_run import starter_file
-from lab.scenarios import _sandbox
+from lab.scenarios import sandbox
 from tests.homework.test_short_scenario import UNSAFE
 
 pytestmark = pytest.mark.slow
@@ -118,7 +118,7 @@ def test_new_code_replaces_the_old_and_keeps_the_possible_moves(ask):
     [("return 1 / 0", "ZeroDivisionError at quorum.py line 2"), ("while True: pass", "still running")],
 )
 def test_code_that_fails_is_its_own_counterexample(body, cause, ask, monkeypatch):
-    monkeypatch.setattr(_sandbox, "MOVE_LIMIT_S", 0.5)
+    monkeypatch.setattr(sandbox, "MOVE_LIMIT_S", 0.5)
     _, *moves = ask("search", "quorum", f"def needs_write_back(answers, w):\n    {body}\n", "")["result"]
     assert cause in ask("position", moves)["result"]["frame"]["said"][-1]
     assert ask("position", moves[:-1])["result"]["status"] == "playing"

@@ -11,7 +11,7 @@ from urllib.parse import unquote, urlsplit
 import pytest
 
 from browser.build import output_folder, python_packs, site
-from browser.build._reuse import cached
+from browser.build.cache_reuse import cached
 from proof.mutants import copy_source_tree
 from tests.commands import ROOT
 

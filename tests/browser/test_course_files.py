@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from browser.build import _course_files, chapters, preview
+from browser.build import chapters, course_files, preview
 from browser.build.output_folder import try_build
 from proof import mutants
 
@@ -13,9 +13,9 @@ from proof import mutants
 def course(tmp_path, monkeypatch):
     """The folder with copies of the two files, which the build reads in place of the originals."""
     for name in ("CHAPTERS_FILE", "LEVELS_FILE"):
-        original = getattr(_course_files, name)
+        original = getattr(course_files, name)
         shutil.copy(original, tmp_path)
-        monkeypatch.setattr(_course_files, name, tmp_path / original.name)
+        monkeypatch.setattr(course_files, name, tmp_path / original.name)
     monkeypatch.setattr(preview, "INTO", tmp_path / "site")
     return tmp_path
 
@@ -56,7 +56,7 @@ def test_an_outdated_patch_gets_one_line_with_its_remedy(tmp_path):
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_files_from_a_windows_editor_give_the_same_course(encoding, course):
-    before = chapters.chapters(), _course_files.listed_levels()
+    before = chapters.chapters(), course_files.listed_levels()
     for file in course.glob("*.toml"):
         file.write_text(file.read_text(encoding="utf-8"), encoding=encoding, newline="\r\n")
-    assert (chapters.chapters(), _course_files.listed_levels()) == before
+    assert (chapters.chapters(), course_files.listed_levels()) == before

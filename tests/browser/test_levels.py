@@ -11,8 +11,8 @@ from itertools import pairwise, product
 
 import pytest
 
-from app._project.toml_files import TomlError
-from browser.build import _course_files, levels
+from app.project.toml_files import TomlError
+from browser.build import course_files, levels
 from browser.build.output_folder import BuildError
 from lab.scenarios import LevelGame
 
@@ -199,7 +199,7 @@ def test_no_checked_goal_has_been_reworded():
 def test_a_faulty_level_stops_the_build_with_its_cause(old, new, message, tmp_path, monkeypatch):
     file = tmp_path / "levels.toml"
     file.write_text(SMALL_LEVEL.replace(old, new), encoding="utf-8")
-    monkeypatch.setattr(_course_files, "LEVELS_FILE", file)
+    monkeypatch.setattr(course_files, "LEVELS_FILE", file)
     monkeypatch.setattr(levels, "CACHE", tmp_path)
     with pytest.raises((BuildError, TomlError), match=message):
         levels.write_levels(tmp_path)

@@ -6,9 +6,9 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from app._project.toml_files import TomlError
 from app.checker.file_verdict import assess
 from app.checker.formats import read_recording
+from app.project.toml_files import TomlError
 from browser.build import model_examples
 from browser.build.model_examples import examples
 from browser.build.output_folder import BuildError

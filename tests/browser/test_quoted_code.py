@@ -2,9 +2,9 @@
 
 import pytest
 
-from browser.build import _quoted_code
-from browser.build._course_files import Code, listed_levels
-from browser.build._quoted_code import line_number, quotation, script_of
+from browser.build import quoted_code
+from browser.build.course_files import Code, listed_levels
+from browser.build.quoted_code import line_number, quotation, script_of
 from lab.demos import DEMOS
 from tests.commands import ROOT
 
@@ -15,7 +15,7 @@ TWO_FUNCTIONS = "def naive():\n    save()\n\nclass Backup:\n    def correct(self
 @pytest.fixture
 def project(tmp_path, monkeypatch):
     """An empty folder, in which the build looks for the quoted files."""
-    monkeypatch.setattr(_quoted_code, "TOP", tmp_path)
+    monkeypatch.setattr(quoted_code, "TOP", tmp_path)
     return tmp_path
 
 

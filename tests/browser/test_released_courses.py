@@ -6,7 +6,7 @@ import tomllib
 
 import pytest
 
-from browser.build import _course_files, chapters, levels, model_examples, pages, steps
+from browser.build import chapters, course_files, levels, model_examples, pages, steps
 from tests.released import HERE, files_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -19,8 +19,8 @@ def test_the_files_of_a_release_build_with_all_their_levels_and_steps(
     release, built_site, tmp_path, monkeypatch, capsys
 ):
     """The levels that have not changed come from the cache that ``built_site`` has filled."""
-    monkeypatch.setattr(_course_files, "CHAPTERS_FILE", files_of(release)["course/chapters.toml"])
-    monkeypatch.setattr(_course_files, "LEVELS_FILE", files_of(release)["course/levels.toml"])
+    monkeypatch.setattr(course_files, "CHAPTERS_FILE", files_of(release)["course/chapters.toml"])
+    monkeypatch.setattr(course_files, "LEVELS_FILE", files_of(release)["course/levels.toml"])
     monkeypatch.setattr(chapters, "lessons", dict)  # a course module does not depend on the two files
     levels.write_levels(tmp_path)
     steps.write_recordings(tmp_path)

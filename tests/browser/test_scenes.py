@@ -8,9 +8,9 @@ import pytest
 
 from app.lesson.questions import read_questions
 from browser.build import chapters, steps
-from browser.build._scenes import record_scene
 from browser.build.locations import COURSE
 from browser.build.output_folder import BuildError
+from browser.build.scene_recording import record_scene
 
 COLOUR = re.compile(r"\b(?:blue|green|orange|red)\b", re.I)
 VERSION = re.compile(r"\(\d[^)]*\)")

@@ -5,7 +5,7 @@ import tomllib
 
 import pytest
 
-from app._project.toml_files import TomlError
+from app.project.toml_files import TomlError
 from browser.build import workbench
 from browser.build.locations import COURSE
 from browser.build.prose import from_docs, task_of

@@ -2,13 +2,13 @@
 
 import pytest
 
-from docs.generate.html_docs import _cache
-from docs.generate.html_docs._cache import cached_text
+from docs.generate.html_docs import page_cache
+from docs.generate.html_docs.page_cache import cached_text
 
 
 @pytest.fixture(autouse=True)
 def folder(tmp_path, monkeypatch):
-    monkeypatch.setattr(_cache, "FOLDER", tmp_path / "cache")
+    monkeypatch.setattr(page_cache, "FOLDER", tmp_path / "cache")
     return tmp_path / "cache"
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from tests.commands import ROOT, python
 from tests.docs.pages import blocks
-from tests.lab.testing.student_folder import new_folder, run_pytest
+from tests.lab.pytest_plugin.student_folder import new_folder, run_pytest
 
 
 def python_blocks(page):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from homework.grading import _bytecode
+from homework.grading import bytecode
 
 
 @pytest.fixture
@@ -20,13 +20,13 @@ def originals(tmp_path, monkeypatch):
     forged = Path(cache_from_source(str(tmp_path / "used.py")))
     forged.parent.mkdir()
     forged.write_bytes(b"forged")
-    monkeypatch.setattr(_bytecode, "files", lambda _: files)
+    monkeypatch.setattr(bytecode, "files", lambda _: files)
     return [Path(cache_from_source(str(file))) for file in files.values()]
 
 
 def test_only_the_used_modules_are_compiled_and_from_their_originals(originals, tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "dont_write_bytecode", False)
-    _bytecode.compile_used_modules(tmp_path)
+    bytecode.compile_used_modules(tmp_path)
     used, unused = originals
     assert b"original" in used.read_bytes()
     assert not unused.exists()
@@ -34,5 +34,5 @@ def test_only_the_used_modules_are_compiled_and_from_their_originals(originals, 
 
 def test_nothing_is_written_if_the_user_has_turned_bytecode_off(originals, tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
-    _bytecode.compile_used_modules(tmp_path)
+    bytecode.compile_used_modules(tmp_path)
     assert not any(file.exists() for file in originals)

@@ -17,8 +17,8 @@ from homework.grading.isolated_run import PARTS, copy_with_submission
 from homework.instructor import collect, containers, grade_export
 from homework.instructor.batch_grading import Outcome, progress_line
 from homework.instructor.submissions import Task
-from lab.zookeeper.docker_backend import connect
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers.docker_backend import connect
+from lab.real_servers.ensemble import UnavailableError
 from proof import mutants
 from proof.mutants import copy_source_tree
 from tests.conftest import ROOT

@@ -8,12 +8,12 @@ from typing import get_args
 
 import pytest
 
-from homework.grading._function_runs import culprits
-from homework.grading._weights import Weights
 from homework.grading.case_runner import check_functions, function_names
+from homework.grading.function_runs import culprits
 from homework.grading.isolated_run import copy_with_submission, replace_reference
 from homework.grading.result import FunctionResult, FunctionStatus
 from homework.grading.rubric import Run, scored
+from homework.grading.weights import Weights
 from tests.commands import python
 from tests.homework import ANSWERS, handed_in, quorum_answers
 from tests.slow_cases import slow_if

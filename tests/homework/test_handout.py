@@ -15,8 +15,8 @@ from homework.instructor.gradebook_columns import Choices
 from homework.instructor.grading_plan import make_plan
 from homework.instructor.handout import write as write_handout
 from lab.course_modules import DEMOS
-from lab.zookeeper.docker_backend import connect
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers.docker_backend import connect
+from lab.real_servers.ensemble import UnavailableError
 from tests.commands import ROOT, ended, surroundings
 from tests.docs.pages import anchors, blocks, commands, prose
 from tests.homework import ANSWERS

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from homework.grading import Assignment, quorum_cases
-from homework.grading._portability import portability_warnings
 from homework.grading.case_runner import load_submission
 from homework.grading.isolated_run import copy_with_submission, replace_reference, run_simulation
+from homework.grading.portability import portability_warnings
 from lab.scenarios import Scenario, transcript
 from tests.commands import ROOT
 from tests.homework import complaints, first_complaint, quorum_answers

@@ -4,7 +4,7 @@ from inspect import getsource
 
 import pytest
 
-from app._project.protocols import PROTOCOLS
+from app.project.protocols import PROTOCOLS
 from homework.grading.case_runner import check_functions, function_names
 from homework.grading.isolated_run import ASSIGNMENTS
 from homework.grading.submission import load_assignment, reference_functions

@@ -6,9 +6,9 @@ from contextlib import redirect_stdout
 
 import pytest
 
-from homework.grading._portability import portability_warnings
 from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.isolated_run import ASSIGNMENTS, starter_file
+from homework.grading.portability import portability_warnings
 from homework.grading.rubric import scored
 from tests.homework import complaints, eventual_answers, handed_in
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from app._project.simulation_errors import PreparationError
+from app.project.simulation_errors import PreparationError
 from homework.grading import grader, isolated_run
 from homework.grading.isolated_run import Sandbox, copy_with_submission, replace_reference
 from homework.instructor import gradescope

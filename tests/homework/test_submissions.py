@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from homework.grading.find_solution import find_solutions
-from homework.instructor import PlanError, _starter_files, archive
+from homework.instructor import PlanError, archive, starter_files
 from homework.instructor.gradebook_columns import Choices
 from homework.instructor.grading_plan import describe, make_plan
 from homework.instructor.platform_file_names import Platform
@@ -138,8 +138,8 @@ def test_a_renamed_solution_is_preferred_to_a_project_file_with_the_assignments_
 
 
 def test_the_protocol_of_an_unlisted_module_is_no_solution(monkeypatch):
-    monkeypatch.setattr(_starter_files, "listed", list)
-    assert "two_phase_commit.py" in _starter_files._project_paths.__wrapped__()
+    monkeypatch.setattr(starter_files, "listed", list)
+    assert "two_phase_commit.py" in starter_files._project_paths.__wrapped__()
 
 
 def test_a_starter_file_that_imports_the_solution_is_graded(plan_of):

@@ -3,18 +3,18 @@
 import pytest
 
 from homework.__main__ import main
-from homework.grading import _weights
-from homework.grading._weights import Weights, load_weights
+from homework.grading import weights
 from homework.grading.case_runner import function_names
 from homework.grading.result import FunctionResult
 from homework.grading.rubric import Run, scored
+from homework.grading.weights import Weights, load_weights
 
 CHANGED = "# Übung 3\n[steps]\ndemo = 10\ncases = 60\nsimulation = 30\n[functions.quorum]\nadopts = 2\n"
 
 
 @pytest.fixture
 def file(tmp_path, monkeypatch):
-    monkeypatch.setattr(_weights, "FILE", tmp_path / "weights.toml")
+    monkeypatch.setattr(weights, "FILE", tmp_path / "weights.toml")
     return tmp_path / "weights.toml"
 
 

@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from proof.cluster import namespace, steps
+from proof.on_kubernetes import namespace, steps
 from tests.conftest import ROOT, until
 from tests.k8s.manifests import K8S, OVERLAYS, built, everything, of_kind
 from tests.k8s.test_documented_commands import lines_of, names_what_exists
@@ -61,7 +61,7 @@ def test_runs_the_readme_commands_and_injects_faults_during_uploads(kind):
             assert typed in commands
     for line in (command for command in commands if command.startswith("kubectl")):
         names_what_exists(line)
-    script = (ROOT / "proof/cluster/uploader.py").read_text(encoding="utf-8")
+    script = (ROOT / "proof/on_kubernetes/uploader.py").read_text(encoding="utf-8")
     assert [call["given"] for call in kind.asked() if "exec -i client" in call["asked"]] == [script] * 2
     first, second = during_uploads(commands)
     assert second == [

@@ -7,7 +7,7 @@ import pytest
 from lab import check
 from lab.kubernetes.kubectl import CommandResult
 from lab.kubernetes.port_forward import qr_code_text
-from proof.cluster import namespace
+from proof.on_kubernetes import namespace
 
 DEPLOYED = {"applied": ["zk-app:latest"]}
 NEW = {"runtime": None, "running": False}

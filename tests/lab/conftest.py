@@ -6,9 +6,9 @@ import time
 import pytest
 
 from lab.console import print_to_stderr
-from lab.zookeeper import docker_backend, java_install
-from lab.zookeeper.backends import start_ensemble
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers import docker_backend, java_install
+from lab.real_servers.backends import start_ensemble
+from lab.real_servers.ensemble import UnavailableError
 from tests.lab.supervisor import supervisor
 from tests.prerequisites import require_zookeeper
 

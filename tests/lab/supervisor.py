@@ -16,8 +16,8 @@ import httpx
 import pytest
 
 from app.os_support import IS_POSIX
-from lab.zookeeper import docker_backend
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers import docker_backend
+from lab.real_servers.ensemble import UnavailableError
 from tests.commands import surroundings
 from tests.conftest import ROOT, until
 from tests.processes import running_processes

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from lab.__main__ import main
-from lab._commands import COMMANDS
-from lab.zookeeper import backends
+from lab.commands import COMMANDS
+from lab.real_servers import backends
 from tests import forked
 from tests.commands import python, surroundings
 from tests.conftest import ROOT, until
@@ -217,13 +217,13 @@ def test_each_command_has_a_help_page_under_the_name_that_was_typed(name):
     ("command", "needless"),
     [
         ("lab --help", {"eventlet", "pydantic", "lab.up", "lab.demos", "proof", "homework"}),
-        ("proof simulate --help", {"proof.matrix", "proof.bench", "lab.zookeeper.backends"}),
+        ("proof simulate --help", {"proof.matrix", "proof.bench", "lab.real_servers.backends"}),
     ],
 )
 def test_a_command_does_not_import_the_other_commands(command, needless):
     log = python("-v", "-m", *command.split()).stderr
     imported = set(re.findall(r"^import '(.+?)'", log, re.M))
-    assert "lab._commands" in imported
+    assert "lab.commands" in imported
     assert imported & needless == set()
 
 

@@ -9,8 +9,8 @@ import pytest
 from lab import __main__ as command_line, demos as playing
 from lab.course_modules import EXAMPLES
 from lab.interrupts import Interrupts
-from lab.zookeeper import backends
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers import backends
+from lab.real_servers.ensemble import UnavailableError
 from tests.commands import ROOT, python
 
 HARD = str(ROOT / "demo_hard_quorum.py")

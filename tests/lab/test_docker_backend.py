@@ -16,8 +16,8 @@ from unittest.mock import Mock
 import pytest
 from docker.context.config import get_meta_file
 
-from lab.zookeeper import backends, docker_backend
-from lab.zookeeper.ensemble import Ensemble, EnsembleError, UnavailableError
+from lab.real_servers import backends, docker_backend
+from lab.real_servers.ensemble import Ensemble, EnsembleError, UnavailableError
 from tests.conftest import nobody_listens
 
 
@@ -175,7 +175,7 @@ def test_docker_error_is_shortened_when_java_works(monkeypatch):
 
 def test_missing_docker_sdk_is_reported_with_a_remedy(monkeypatch):
     monkeypatch.setitem(sys.modules, "docker", None)
-    monkeypatch.delitem(sys.modules, "lab.zookeeper.docker_backend")
-    monkeypatch.delattr("lab.zookeeper.docker_backend")
+    monkeypatch.delitem(sys.modules, "lab.real_servers.docker_backend")
+    monkeypatch.delattr("lab.real_servers.docker_backend")
     with pytest.raises(UnavailableError, match="the Python package docker is not installed: "):
         backends.BACKEND_PROBES["docker"]()

@@ -10,8 +10,8 @@ from kazoo.exceptions import KazooException
 
 from app.harness.server_control import ServerControl, ServerControlError
 from lab.cleanup_guard import GuardedDirectory
-from lab.zookeeper.backends import control_socket
-from lab.zookeeper.ensemble import EnsembleError, free_ports
+from lab.real_servers.backends import control_socket
+from lab.real_servers.ensemble import EnsembleError, free_ports
 from tests.conftest import until
 
 pytestmark = pytest.mark.slow

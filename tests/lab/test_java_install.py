@@ -7,8 +7,8 @@ from zipfile import ZipFile
 
 import pytest
 
-from lab.zookeeper import java_install
-from lab.zookeeper.ensemble import UnavailableError
+from lab.real_servers import java_install
+from lab.real_servers.ensemble import UnavailableError
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ from kazoo.client import KazooClient
 
 from app.consistency.engine.fencing import NO_EPOCH, Epoch
 from app.zookeeper import paths
+from lab.real_servers.backends import start_ensemble
 from lab.up import MasterWatcher
-from lab.zookeeper.backends import start_ensemble
 from tests.conftest import until
 
 FIRST = Epoch(1, "worker-1", "worker-1~a~01", "worker-2", "worker-2~b~02")

@@ -10,10 +10,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from lab._testing.real.in_process import channel
 from lab.console import print_to_stderr
 from lab.interrupts import terminate
 from lab.master_proxy import Forwarder
+from lab.pytest_plugin.real.in_process import channel
 from tests.systems import IS_LINUX
 
 

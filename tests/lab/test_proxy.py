@@ -16,9 +16,9 @@ import pytest
 
 from lab import tcp_proxy
 from lab.master_proxy import PORTS_TRIED, Forwarder
+from lab.real_servers.ensemble import free_ports
+from lab.real_servers.peer_proxies import PeerProxies
 from lab.tcp_proxy import GREETING
-from lab.zookeeper.ensemble import free_ports
-from lab.zookeeper.peer_proxies import PeerProxies
 from tests.conftest import descriptors, nobody_listens, until
 
 PATIENCE_S = 60.0  # a long timeout does not slow down a passing test

@@ -6,7 +6,7 @@ from tests.commands import python
 
 PROGRAM = """
 import os, random, secrets, time, uuid
-from lab.scenarios._sandbox import Sandbox
+from lab.scenarios.sandbox import Sandbox
 from lab.simulated import clock
 
 def draw():

@@ -17,8 +17,8 @@ import pytest
 from lab import up, workers
 from lab.cleanup_guard import GuardedDirectory
 from lab.interrupts import Interrupts
+from lab.real_servers.ensemble import free_ports
 from lab.workers import Workers, WorkersError
-from lab.zookeeper.ensemble import free_ports
 from tests.conftest import laboratory, nobody_listens, until
 from tests.lab.supervisor import NEW_MASTER_S, RUN_S, RunningLab, alive, get_with_retries, supervisor
 from tests.prerequisites import require_zookeeper

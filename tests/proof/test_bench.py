@@ -7,7 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from docs.generate.benchmarks import PAGE, _fixture_table, _scripts_table, _table, _with_tables
-from lab.zookeeper import java_install
+from lab.real_servers import java_install
 from proof.bench import SECTIONS
 from proof.bench.results import label
 from proof.bench.run import _WORKERS

@@ -10,9 +10,9 @@ from unittest.mock import Mock
 import eventlet
 import pytest
 
-from app._project.shell import quoted
 from app.command_hints import python_command
 from app.errors import InDoubt
+from app.project.shell import quoted
 from proof.__main__ import _parser
 from proof.bench import SECTIONS, cluster, run, worker_speed
 from proof.bench.cluster import BenchmarkCluster

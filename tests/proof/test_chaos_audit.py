@@ -20,7 +20,7 @@ from proof.chaos import audit
 from proof.chaos.fault_injection import inject_faults
 from proof.chaos.runner import ChaosReport, as_json, report_lines, save_evidence
 from proof.chaos.workloads import UploadWorkload, picture, text
-from proof.common.polling import HttpResponse
+from proof.polling import HttpResponse
 
 NOTHING = History()
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 import pytest
 
 from app.checker.linearizability import check_registers
-from proof.schedules.model_checker import (
+from proof.model_check.model_checker import (
     CALLS,
     CORRECT_MODELS,
     MUTATED_MODELS,

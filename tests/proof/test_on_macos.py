@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from proof.bench import run, worker_speed
 from proof.bench.sampling import Effort
-from proof.common.chromium import find_chromium
+from proof.chromium import find_chromium
 
 CHROME = "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome"
 

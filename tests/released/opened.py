@@ -14,7 +14,7 @@ from app.consistency.engine.replicas import Replicas
 from app.consistency.quorum import Quorum, Register
 from app.zookeeper import paths
 from lab.simulated.znode_tree import Node
-from proof.common.polling import until
+from proof.polling import until
 from proof.simulation.harness import RunSpec, SimulationHarness
 from proof.simulation.workloads.worker_clients import MasterClient
 from proof.simulation.workloads.worker_process import WorkerHost

@@ -11,7 +11,8 @@ from tests.released.documented_names import documented_names
 from tests.released.programs import SUFFIX, outcome
 
 _SIMULATED = "--simulated --seed 1"
-_PYTEST = "-m pytest -p lab._testing.plugin -p no:k8s_zk_template -p no:cacheprovider --zookeeper simulated"
+_PLUGINS = "-p lab.pytest_plugin.plugin -p no:k8s_zk_template -p no:cacheprovider"
+_PYTEST = f"-m pytest {_PLUGINS} --zookeeper simulated"
 # Python's arguments for each run, by the folder of its programs.
 _RUNS = {
     "examples": [f"demo_cache.py {_SIMULATED}", f"demo_tasks.py {_SIMULATED}"],

@@ -22,7 +22,8 @@ SOLUTIONS = upgraded_folder("homework")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("run", MANUAL["runs"], ids=lambda run: f"{run['folder']} {run['command'][-40:]}")
 def test_a_program_keeps_its_outcome(run, tmp_path):
-    found, process = outcome(shlex.split(run["command"]), upgraded_folder(run["folder"]), tmp_path)
+    command = UPGRADES["commands"].get(run["command"], run["command"])
+    found, process = outcome(shlex.split(command), upgraded_folder(run["folder"]), tmp_path)
     assert found == run["outcome"], process.stdout[-3000:] + process.stderr[-3000:]
 
 

@@ -8,7 +8,7 @@ import venv
 
 import pytest
 
-from app._project.folders import PACKAGES
+from app.project.folders import PACKAGES
 from tests.commands import ROOT, ended, surroundings
 from tests.conftest import nobody_listens
 from tests.docs.pages import blocks, commands, prose
@@ -69,13 +69,13 @@ def test_a_program_in_the_clone_may_have_modules_named_like_ours(clone, modules,
     assert " 1 passed in " in run_pytest(clone, command, PYTHONPATH=str(folder / "src"))
 
 
-@pytest.mark.parametrize("plugin", ["lab._testing.plugin", "k8s_zk_template._testing.entry_point"])
+@pytest.mark.parametrize("plugin", ["lab.pytest_plugin.plugin", "k8s_zk_template.pytest_plugin.entry_point"])
 def test_a_user_may_load_the_plugin_too(clone, plugin):
     command = f"pytest -p {plugin} --zookeeper simulated --zookeeper-seed 1 test_mine.py"
     assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command)
 
 
-@pytest.mark.parametrize("plugin", ["lab._testing.plugin", "k8s_zk_template._testing.entry_point"])
+@pytest.mark.parametrize("plugin", ["lab.pytest_plugin.plugin", "k8s_zk_template.pytest_plugin.entry_point"])
 def test_a_test_file_may_name_the_plugin(clone, plugin):
     test = f"pytest_plugins = [{plugin!r}]\ndef test_it(zookeeper): assert zookeeper.client().exists('/')"
     (clone / "test_mine.py").write_text(test, encoding="utf-8")

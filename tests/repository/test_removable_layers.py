@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from app._project.folders import PACKAGES, TOP
+from app.project.folders import PACKAGES, TOP
 from lab.cleanup_guard import GuardedDirectory
 from lab.console import print_to_stderr
 from lab.course_modules import DEMOS
@@ -24,11 +24,11 @@ pytestmark = pytest.mark.slow
 
 # `judge` belongs to the teaching kit, but the checker behind it also serves the tests of the scripts.
 HISTORY_READERS = {
-    f"app/checker/{name}" for name in ("_textbook", "textbook_*", "edn_reader", "jepsen", "log_lines")
+    f"app/checker/{name}" for name in ("typed_histories", "textbook_*", "edn_reader", "jepsen", "log_lines")
 }
 TOURS = {"app/demo", "app/lesson"}
 # The pytest plugin shares these files with the tours. They give each run its own root znode.
-RUN_ROOT = ("app/demo/__init__.py", "app/demo/run_root.py", "app/demo/waiting.py")
+RUN_ROOT = ("app/demo/__init__.py", "app/harness/run_root.py", "app/demo/waiting.py")
 
 
 def paths_in_contract(contract, key):

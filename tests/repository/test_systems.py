@@ -5,7 +5,7 @@ import os
 import pytest
 
 from app.os_support import WSL_HINT
-from lab.zookeeper import _availability
+from lab.real_servers import availability
 from tests import prerequisites, systems
 from tests.commands import ROOT, python, surroundings
 
@@ -77,7 +77,7 @@ def test_a_named_test_that_forks_is_skipped_on_windows():
 @pytest.mark.slow
 def test_the_fixture_on_windows_uses_the_servers_of_zk_hosts(ensemble, tmp_path):
     (tmp_path / "test_sample.py").write_text(USES_A_SERVER, encoding="utf-8")
-    plugins = ("--disable-plugin-autoload", "-p", "lab._testing.plugin")
+    plugins = ("--disable-plugin-autoload", "-p", "lab.pytest_plugin.plugin")
 
     process = pytest_on_windows(*plugins, tmp_path, ZK_HOSTS=ensemble.hosts)
 
@@ -87,14 +87,14 @@ def test_the_fixture_on_windows_uses_the_servers_of_zk_hosts(ensemble, tmp_path)
 
 @pytest.mark.parametrize("kind", ["container", "java"])
 def test_servers_that_windows_cannot_start_name_wsl(kind, monkeypatch):
-    monkeypatch.setattr(_availability, "IS_POSIX", False)
-    assert WSL_HINT in _availability.problem(kind)
+    monkeypatch.setattr(availability, "IS_POSIX", False)
+    assert WSL_HINT in availability.problem(kind)
 
 
 @pytest.mark.slow
 def test_a_forked_test_can_be_skipped_in_a_verbose_run(tmp_path):
     (tmp_path / "test_sample.py").write_text(SKIPPED_IN_A_FORK, encoding="utf-8")
-    plugins = ("-p", "lab._testing.plugin", "-p", "tests.protocol_fixtures")
+    plugins = ("-p", "lab.pytest_plugin.plugin", "-p", "tests.protocol_fixtures")
 
     process = python(
         "-m", "pytest", "-v", "--disable-plugin-autoload", *plugins, tmp_path, env=surroundings()

@@ -26,7 +26,7 @@ from typing import Literal, TypeVar
 from app.checker.causal_checks import judge_causal_run
 from app.checker.history import Value
 from app.consistency.causal import REPLICAS, Behind, Guarantee, Replica
-from app.demo.causal._replica_group import WAIT_S, ReplicaGroup
+from app.demo.causal.replica_group import WAIT_S, ReplicaGroup
 from app.demo.demo_run import Demo, exit_process, run_demo
 from app.demo.options import WORKLOAD_OPTIONS, Options, runs_last_act
 from app.demo.stage import Stage

@@ -4,13 +4,13 @@ import posixpath
 
 from app.trace import FAULTS
 from app.trace.format import RUN_ENDED, Event
-from app.viewer.replay._znode_choice import named_in, with_own_lane
-from app.viewer.replay._znode_tree import ZnodeTree
 from app.viewer.replay.base_view import Call, Caption, Material, View
 from app.viewer.replay.request_exchanges import WRITES, Exchange, error_text
 from app.viewer.replay.run_state import json_object, key_name
 from app.viewer.replay.storyboard import QUIETLY, Clause, Lane, Message, State, Step
 from app.viewer.replay.value_formatting import NO_COLOUR, short_ids, shown, visible
+from app.viewer.replay.znode_choice import named_in, with_own_lane
+from app.viewer.replay.znode_tree import ZnodeTree
 
 _CRASHED = FAULTS["crash"].label
 _MOST_TOLD_CHANGES = 2

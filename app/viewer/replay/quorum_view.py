@@ -8,8 +8,8 @@ from typing import NamedTuple
 from app.checker.operation_descriptions import pluralize
 from app.trace import is_blocked
 from app.trace.format import Event
-from app.viewer.replay._host_faults import answers_without_host
 from app.viewer.replay.base_view import Call, Caption, Material, View
+from app.viewer.replay.host_faults import answers_without_host
 from app.viewer.replay.request_exchanges import Exchange
 from app.viewer.replay.run_state import json_object
 from app.viewer.replay.storyboard import Clause, Lane, State, Step

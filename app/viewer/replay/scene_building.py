@@ -5,11 +5,11 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 
-from app._project.protocols import EVENTUAL, PRIMARY_BACKUP, PROTOCOLS, QUORUM
+from app.project.protocols import EVENTUAL, PRIMARY_BACKUP, PROTOCOLS, QUORUM
 from app.trace.collector_pause import without_garbage_collection
 from app.trace.format import Event, Trace
 from app.trace.reader import parse_trace
-from app.viewer.replay import _captioned_view, _causal_view, eventual_view, primary_backup_view, quorum_view
+from app.viewer.replay import captioned_view, causal_view, eventual_view, primary_backup_view, quorum_view
 from app.viewer.replay.act_splitting import Act, split_acts
 from app.viewer.replay.base_view import SETUP, Material, View
 from app.viewer.replay.general_view import GeneralView
@@ -126,7 +126,7 @@ def tell_scenes(trace: Trace, wanted: Collection[str | int] | None = None) -> It
         elif len((board := view.tell()).steps) > 1 or failure:
             if failure and act.verdict:
                 board.tell("violated", act.verdict["at_ns"], "The test has failed").anchor = "end"
-            elif act.verdict is None and _captioned_view.fits(material):
+            elif act.verdict is None and captioned_view.fits(material):
                 board.steps[-1].anchor = "end"  # the demo's last caption closes the act
             else:
                 _add_ending(board, act, view.summary(), material.events[-1]["at_ns"])
@@ -188,10 +188,10 @@ def _view_for(material: Material) -> View | None:
         return None
     if material.failure:
         return GeneralView(material)
-    if _captioned_view.fits(material):
-        return _captioned_view.CaptionedView(material)
-    if _causal_view.fits(material):
-        return _causal_view.CausalView(material)
+    if captioned_view.fits(material):
+        return captioned_view.CaptionedView(material)
+    if causal_view.fits(material):
+        return causal_view.CausalView(material)
     workload = material.header["workload"]
     for name, (fits, view) in _VIEWS.items():
         if (workload == name or workload not in _VIEWS) and fits(material):

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Literal, NamedTuple
 
-from app.viewer.replay._znode_tree import ZnodeTree
 from app.viewer.replay.value_formatting import NO_COLOUR, as_sentence, listing
+from app.viewer.replay.znode_tree import ZnodeTree
 
 # An event without a sentence happens this far after the current step, which is just before the next step.
 QUIETLY = 0.95

@@ -15,7 +15,7 @@ from sphinx.errors import ExtensionError
 from sphinx.search.en import SearchEnglish
 from sphinx.util.docutils import docutils_namespace, patch_docutils
 
-from docs.generate._garbage import rare_collections
+from docs.generate.garbage_collection import rare_collections
 from docs.generate.html_docs import DocsError, links, sidebar
 from docs.generate.html_docs.code_pages import code_pages
 from docs.generate.html_docs.diagrams import Draw

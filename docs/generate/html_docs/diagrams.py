@@ -14,8 +14,8 @@ from pathlib import Path
 from playwright.sync_api import Error as BrowserError, Page, sync_playwright
 
 from docs.generate.html_docs import DocsError
-from docs.generate.html_docs._cache import cached_text
-from proof.common import chromium
+from docs.generate.html_docs.page_cache import cached_text
+from proof import chromium
 
 # Takes a diagram, its description and the relative path from the page to the output folder. Returns HTML.
 Draw = Callable[[str, str, str], str]

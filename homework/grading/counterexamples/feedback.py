@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from app._project.folders import TOP
-from app._project.protocols import PROTOCOLS
 from app.command_hints import command_hint
+from app.project.folders import TOP
+from app.project.protocols import PROTOCOLS
 from homework.grading.isolated_run import load_assignment, run_isolated
 from homework.grading.result import Result
 

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from homework.grading.submission import adapted_functions, load_assignment
 from lab.scenarios import BadMove, Game, ScenarioError
-from proof.schedules.model_checker import PrimaryBackupModel, QuorumModel, search
+from proof.model_check.model_checker import PrimaryBackupModel, QuorumModel, search
 
 MAX_MOVES = 16  # a longer scenario teaches no more than the replay of the simulation
 _RANDOM_GAMES, _RANDOM_MOVES = 30, 40

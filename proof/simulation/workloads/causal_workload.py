@@ -28,7 +28,7 @@ from app.consistency.causal import REPLICAS, Guarantee, Write
 from app.harness.faults import Fault
 from app.zookeeper import client as zk, paths
 from lab.simulated.clock import now_s
-from proof.common.polling import until
+from proof.polling import until
 from proof.simulation.harness import RunResult, RunSpec, SimulationHarness
 from proof.simulation.workloads.causal_audit import LINKS, STORE
 from proof.simulation.workloads.causal_clients import MovingClient

@@ -7,9 +7,9 @@ from typing import Any
 import eventlet
 from eventlet import event
 
-from app.cluster.demo_guest_actor import Role
 from app.concurrency import Notify
 from app.consistency.eventual import ConfigReplica, Copy, publish, publish_initial
+from app.demo.actor import Role
 from app.errors import AppError, Malformed, Refused
 from app.harness.operation_recording import OPERATION_ERRORS, recorded_write
 from app.trace import hooks

@@ -6,7 +6,7 @@ from typing import Any
 
 import eventlet
 
-from app.cluster.demo_guest_actor import Role
+from app.demo.actor import Role
 from app.errors import AppError
 from app.trace import hooks
 from app.worker import GIVE_UP_S

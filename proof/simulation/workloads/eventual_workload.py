@@ -20,7 +20,7 @@ from app.consistency.eventual import INITIAL, Copy, publish
 from app.harness.operation_recording import recorded_write
 from app.zookeeper import client as zk, paths
 from proof.chaos.audit import check_histories
-from proof.common.polling import until
+from proof.polling import until
 from proof.simulation.harness import RunResult, RunSpec, SimulationHarness
 from proof.simulation.workloads import eventual_checker
 from proof.simulation.workloads.eventual_faults import (

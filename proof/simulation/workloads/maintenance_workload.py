@@ -3,32 +3,25 @@
 As in the ``recovery`` workload, each seed runs one scenario, in rotation.
 """
 
+from proof.simulation.fault_schedules import disks, failing_own_disks, restarts, retention, retries, startup
 from proof.simulation.harness import RunResult, RunSpec
-from proof.simulation.scenarios import (
-    disks,
-    failing_pair,
-    restarts,
-    retention,
-    retries,
-    startup,
-)
 from proof.simulation.workloads.recovery_workload import play_scenario
 
 # Seed 1 runs the first scenario. The first few cover different subjects, because a short search runs no more.
 SCENARIOS = (
     restarts.late_claim,
-    failing_pair.failing_backup,
+    failing_own_disks.failing_backup,
     retries.retry_at_the_admission_limit,
     retries.retry_restores_both_disks,
     retention.exhausted_quota,
     startup.staggered_start,
-    failing_pair.failing_primary,
-    failing_pair.failing_backup_promoted,
+    failing_own_disks.failing_primary,
+    failing_own_disks.failing_backup_promoted,
     restarts.result_during_reset,
     startup.simultaneous_start,
-    failing_pair.nearly_full_primary,
-    failing_pair.failing_machine,
-    failing_pair.all_disks_failing,
+    failing_own_disks.nearly_full_primary,
+    failing_own_disks.failing_machine,
+    failing_own_disks.all_disks_failing,
     retries.retry_of_an_ended_job,
     retries.retry_with_altered_copies,
     retries.retry_during_the_clean_up,

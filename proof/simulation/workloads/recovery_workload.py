@@ -9,8 +9,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from app.checker.verdict import Verdict, violated
+from proof.simulation.fault_schedules import CheckFailed, SetupFailed, backlog, disks, replicas, retries
 from proof.simulation.harness import RunResult, RunSpec, SimulationHarness
-from proof.simulation.scenarios import CheckFailed, SetupFailed, backlog, disks, replicas, retries
 from proof.simulation.temp_folders import scratch_folder
 from proof.simulation.workloads.worker_workload import add_jobs
 

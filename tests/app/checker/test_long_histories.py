@@ -6,12 +6,12 @@ from collections import Counter
 
 import pytest
 
-from app.checker._models import long_histories
-from app.checker._models.long_histories import LongHistory
-from app.checker._models.write_orders import BY_TIME, SESSION_PAIRS
 from app.checker.check_all_models import judge_all
 from app.checker.consistency_models import MODELS, STEP_BUDGET, find_model_violation, recorded_versions
 from app.checker.history import History
+from app.checker.model_algorithms import long_histories
+from app.checker.model_algorithms.long_histories import LongHistory
+from app.checker.model_algorithms.write_orders import BY_TIME, SESSION_PAIRS
 from app.checker.operation_descriptions import OperationFormatter
 from app.checker.stale_reads import unwritten_reads
 from tests.app.checker.making import read, write

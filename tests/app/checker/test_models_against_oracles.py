@@ -8,10 +8,9 @@ import pytest
 from app.checker.check_all_models import judge_all
 from app.checker.history import History
 from app.checker.textbook_models import iter_textbook_findings
-from tests.app.checker import model_oracles as oracle
+from tests.app.checker import implications, model_oracles as oracle
 from tests.app.checker.figures import figure
 from tests.app.checker.model_histories import clients_history, recorded
-from tests.unit.checker import implications
 
 
 def histories(count, seed):

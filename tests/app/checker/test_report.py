@@ -7,7 +7,7 @@ import pytest
 
 from app.checker.history import History
 from app.checker.report import report_lines
-from tests.unit.checker.implications import ARROWS, findings, random_history
+from tests.app.checker.implications import ARROWS, findings, random_history
 
 
 def implied_by(model):

@@ -9,8 +9,8 @@ from itertools import permutations
 
 import pytest
 
-from app.checker._textbook.printing import printed
 from app.checker.formats import read_recording
+from app.checker.typed_histories.printing import printed
 
 Event = namedtuple("Event", "process op key value first last")
 SPELLINGS = [

@@ -7,9 +7,9 @@ from itertools import combinations, product
 import pytest
 
 from app.checker.__main__ import main
-from app.checker._textbook.version_guarantees import session_findings
-from app.checker._textbook.version_notation import is_version_notation, read_version_notation
 from app.checker.history import HistoryError
+from app.checker.typed_histories.version_guarantees import session_findings
+from app.checker.typed_histories.version_notation import is_version_notation, read_version_notation
 
 MR, MW, RYW, WFR = "monotonic reads", "monotonic writes", "read your writes", "writes follow reads"
 KINDS = {MR: "RR", MW: "WW", RYW: "WR", WFR: "RW"}

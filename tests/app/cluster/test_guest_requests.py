@@ -8,12 +8,12 @@ import pytest
 from eventlet.event import Event
 from kazoo.exceptions import ConnectionLoss
 
-from app.cluster import demo_guest_role, demo_guests
-from app.cluster.demo_guest_role import LOG_BATCH_SIZE, GuestRole
-from app.cluster.demo_guests import Guest, Guests
-from app.cluster.demo_messages import LogEntry, Reply, Report, Request, RoleAssignment
 from app.cluster.role_changes import Member
 from app.consistency.engine.fencing import Epoch
+from app.demo.worker_service import invitations, remote_role
+from app.demo.worker_service.invitations import Guest, Guests
+from app.demo.worker_service.messages import LogEntry, Reply, Report, Request, RoleAssignment
+from app.demo.worker_service.remote_role import LOG_BATCH_SIZE, GuestRole
 from app.errors import InDoubt, Refused, Unreachable
 from app.zookeeper import client as zk, paths
 from tests.conftest import eventually
@@ -38,9 +38,9 @@ class Mailbox:
         self.client = place.client()
         self.guest_client = place.client()
         self.answer = Mock(return_value=Reply())
-        monkeypatch.setattr(demo_guests, "OWNERLESS_S", NEVER_S)  # its recheck would hide a missed wake-up
+        monkeypatch.setattr(invitations, "OWNERLESS_S", NEVER_S)  # its recheck would hide a missed wake-up
         role = Mock(answer=self.answer, log=[], state=dict)
-        monkeypatch.setattr(demo_guests, "GuestRole", Mock(return_value=role))
+        monkeypatch.setattr(invitations, "GuestRole", Mock(return_value=role))
         report = ROOT + paths.guest_report("worker")
         for path in (MAILBOX, ROOT + paths.OWNER, report.rpartition("/")[0]):
             self.client.ensure_path(path)
@@ -152,7 +152,7 @@ def test_stopping_a_guest_ends_its_running_requests(mailbox):
 def actor(monkeypatch):
     """Return the mock that a guest's role gets as its actor."""
     actor = Mock()
-    monkeypatch.setattr(demo_guest_role, "Actor", Mock(return_value=actor))
+    monkeypatch.setattr(remote_role, "Actor", Mock(return_value=actor))
     return actor
 
 
@@ -191,8 +191,8 @@ def log_entries(count):
 
 
 def test_a_guest_runs_a_limited_number_of_requests_at_once(mailbox):
-    send_hanging(mailbox, demo_guests._MAX_CONCURRENT_REQUESTS + 1)
-    assert mailbox.answer.call_count == demo_guests._MAX_CONCURRENT_REQUESTS
+    send_hanging(mailbox, invitations._MAX_CONCURRENT_REQUESTS + 1)
+    assert mailbox.answer.call_count == invitations._MAX_CONCURRENT_REQUESTS
 
 
 def test_a_command_does_not_wait_behind_the_requests_of_64_clients(mailbox):
@@ -201,7 +201,7 @@ def test_a_command_does_not_wait_behind_the_requests_of_64_clients(mailbox):
 
 
 def test_a_report_carries_only_the_end_of_a_long_log(mailbox):
-    mailbox.guest._role.log = log = log_entries(5 + demo_guests._TAIL)
+    mailbox.guest._role.log = log = log_entries(5 + invitations._TAIL)
     report = mailbox.ask().report
     assert (report.first, list(report.log)) == (5, log[5:])
 
@@ -227,7 +227,7 @@ def test_a_long_log_is_returned_in_batches(role):
 
 
 def test_each_part_of_a_long_trace_fits_into_a_znode(role, monkeypatch):
-    monkeypatch.setattr(demo_guest_role, "export_events", lambda _: bytes(2 * zk.MAX_ZNODE_BYTES))
+    monkeypatch.setattr(remote_role, "export_events", lambda _: bytes(2 * zk.MAX_ZNODE_BYTES))
     role.answer(Request(incarnation="", do="record"))
     reply = role.answer(Request(incarnation="", do="trace"))
     assert reply.payload
@@ -236,14 +236,14 @@ def test_each_part_of_a_long_trace_fits_into_a_znode(role, monkeypatch):
 
 def test_a_guest_records_a_limited_number_of_trace_events(role):
     role.answer(Request(incarnation="", do="record"))
-    assert role._tracer.max_events == demo_guest_role._MAX_TRACE_EVENTS
+    assert role._tracer.max_events == remote_role._MAX_TRACE_EVENTS
 
 
 def test_only_the_recent_primaries_of_a_member_accept_requests(role, actor):
     actor.roles = [member := Mock(spec=Member, backup=None)]
     role.answer(START)
     reads = []
-    for number in range(demo_guest_role._MAX_PRIMARIES + 1):
+    for number in range(remote_role._MAX_PRIMARIES + 1):
         member.primary = Mock(epoch=Epoch(number), read=Mock(return_value=b"a payload"))
         reads.append(Request(incarnation="", do="read", primary=role.state()["leads"].id))
 

@@ -10,9 +10,9 @@ from app import errors
 from app.checker.demo_checks import _replicas_down, judge_copies
 from app.checker.history import FaultEvent, History, Operation, Recorder
 from app.checker.operation_descriptions import natural_sort_key
-from app.cluster.demo_messages import LogEntry, PrimaryStatus, Reply, Report, Request, RoleAssignment
 from app.demo.nemesis import InjectionPoints, NemesisSchedule, nemesis
 from app.demo.participants import Participant
+from app.demo.worker_service.messages import LogEntry, PrimaryStatus, Reply, Report, Request, RoleAssignment
 from app.errors import AppError, InDoubt, Malformed, Unreachable
 from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults
 

@@ -15,17 +15,17 @@ import eventlet
 import pytest
 from kazoo.exceptions import NoNodeError
 
-from app.cluster import demo_guests as module
-from app.cluster.demo_guests import Guests
-from app.cluster.demo_messages import Request, RoleAssignment
 from app.cluster.election import create_election_znodes
 from app.concurrency import capture
 from app.consistency.engine.disk import sha256
 from app.consistency.eventual import INITIAL, publish
 from app.demo.pod_client import ParticipatingPods
 from app.demo.remote_participants import RemoteActor
-from app.demo.run_root import RunRoot
+from app.demo.worker_service import invitations as module
+from app.demo.worker_service.invitations import Guests
+from app.demo.worker_service.messages import Request, RoleAssignment
 from app.errors import BadSettingError, InDoubt, Malformed, NoBackup, Refused
+from app.harness.run_root import RunRoot
 from app.harness.unexpected_errors import UnexpectedErrors
 from app.zookeeper import client as zk, paths
 from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, listening, visit

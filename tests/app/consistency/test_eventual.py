@@ -27,9 +27,9 @@ from app.consistency.eventual import (
     publish_initial,
 )
 from app.consistency.naive_protocols import overwrite
-from app.demo.run_root import remove_tree
 from app.errors import InDoubt, Malformed, Refused
 from app.harness.operation_recording import OPERATION_ERRORS, recorded_write
+from app.harness.run_root import remove_tree
 from app.zookeeper import client as zk, paths
 from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, follower_of, leader_of, synced
 from tests.protocol_fixtures import NEVER_S, cut

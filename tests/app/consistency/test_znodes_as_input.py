@@ -5,13 +5,13 @@ import json
 import pytest
 from hypothesis import given, strategies as st
 
-from app.cluster.demo_messages import Reply, Report, Request
 from app.cluster.election import sorted_seats
 from app.cluster.live_workers import parse_worker_status
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Ack, Outcome
 from app.consistency.engine.versions import Version, decode
 from app.consistency.eventual import parse, parse_leniently
+from app.demo.worker_service.messages import Reply, Report, Request
 from app.errors import Malformed, Refused
 from app.mapreduce.records import Attempt, Done, Manifest, NewerFormat, Offer, Plan, Result
 from app.zookeeper.znode_parsing import MAX_INTEGER, Stored, json_object

@@ -14,7 +14,7 @@ import pytest
 from app.checker.history import History
 from app.checker.json_lines import read_history
 from app.demo.result_report import IN_DOUBT
-from app.demo.run_root import remove_tree
+from app.harness.run_root import remove_tree
 from app.harness.server_control import ServerControl
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.zookeeper import client as zk, paths

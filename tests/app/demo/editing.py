@@ -1,10 +1,12 @@
 """These helpers write edited copies of the tours, as a student would."""
 
+from app.project.protocols import PROTOCOLS
 from tests.app.demo.playing import ROOT
 
 
 def tour_source(demo):
-    return (ROOT / "app" / "demo" / "_tours" / f"{demo}.py").read_text(encoding="utf-8")
+    (file,) = (each.tour for each in PROTOCOLS.values() if each.demo == demo)
+    return (ROOT / file).read_text(encoding="utf-8")
 
 
 def edited_tour(folder, demo, old, new):

@@ -19,8 +19,8 @@ SEED = 5
 def serve():
     """Set up the simulation, and then fork once for each request."""
     begin(SEED)
-    for demo in ("easy", "medium", "hard"):
-        __import__(f"app.demo._tours.{demo}")
+    for protocol in ("eventual", "primary_backup", "quorum"):
+        __import__(f"app.demo.tours.{protocol}_tour")
     random_state = random.getstate()
     for line in sys.stdin:
         if (child := os.fork()) == 0:

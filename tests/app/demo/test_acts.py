@@ -7,11 +7,11 @@ from unittest.mock import MagicMock
 
 import pytest
 
-from app._project.protocols import PROTOCOLS
 from app.consistency import primary_backup
 from app.consistency.quorum import Quorum
-from app.demo._tours import hard, medium
 from app.demo.console_output import Story
+from app.demo.tours import primary_backup_tour, quorum_tour
+from app.project.protocols import PROTOCOLS
 from app.trace.reader import load_trace
 from app.viewer.replay.act_splitting import split_acts
 from lab import course_modules
@@ -71,7 +71,7 @@ def test_a_replay_numbers_the_selected_acts_as_the_console_does(simulate, tmp_pa
 )
 def test_acts_that_do_not_exist_are_refused(options, capsys):
     with pytest.raises(SystemExit) as raised:
-        hard.DEMO.options(["--acts", *options.split()])
+        quorum_tour.DEMO.options(["--acts", *options.split()])
     assert raised.value.code == 2
     assert "--acts" in capsys.readouterr().err
 
@@ -85,7 +85,7 @@ def test_the_docstring_lists_as_many_acts_as_the_demo_has(demo):
 
 
 def test_the_steps_of_primary_backup_name_existing_methods():
-    methods = re.findall(r"\b(Primary|Backup)\.(\w+)$", medium.__doc__, flags=re.M)
+    methods = re.findall(r"\b(Primary|Backup)\.(\w+)$", primary_backup_tour.__doc__, flags=re.M)
     assert len(methods) == 7
     assert all(inspect.isfunction(getattr(getattr(primary_backup, owner), name)) for owner, name in methods)
 
@@ -116,5 +116,5 @@ def test_with_pods_the_act_that_needs_exact_timing_is_announced_as_skipped():
     replicas = MagicMock(remote=True, quorum=Quorum())
     replicas.stage.story = Story(screen, silent=False, color=False, step=False)
     replicas.stage.story.continue_at(7)
-    hard.scripted_acts(replicas, "full")[7 - 3](replicas)
+    quorum_tour.scripted_acts(replicas, "full")[7 - 3](replicas)
     assert "Act 7 is skipped, because " in screen.getvalue()

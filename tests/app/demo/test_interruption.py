@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from app.demo import run_root as run_of_a_demo
 from app.demo.client_processes import ClientProcess, RegisterWorkload
 from app.errors import InDoubt
+from app.harness import run_root as run_of_a_demo
 from app.zookeeper import client as zk, paths
 from tests.app.demo.playing import ONLY_THE_LOAD, RunningDemo, demo_root_znodes
 from tests.conftest import until, visit

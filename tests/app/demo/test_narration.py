@@ -14,10 +14,14 @@ from app.checker.json_lines import read_history
 from app.consistency.eventual import Copy
 from app.consistency.quorum import Quorum
 from app.demo import eventual_replicas as copies_module, quorum_replicas
-from app.demo._tours import easy as easy_demo, hard as hard_demo, medium as medium_demo
 from app.demo.console_output import Story
 from app.demo.eventual_replicas import ConfigReplicas
 from app.demo.quorum_replicas import ReplicaSet
+from app.demo.tours import (
+    eventual_tour as easy_demo,
+    primary_backup_tour as medium_demo,
+    quorum_tour as hard_demo,
+)
 from app.demo.workload import summarize_outcomes
 from app.errors import InDoubt
 from app.lesson.questions import QUESTIONS

@@ -3,8 +3,8 @@
 import pytest
 from kazoo.security import make_digest_acl
 
-from app.demo import run_root
-from app.demo.run_root import RunRoot
+from app.harness import run_root
+from app.harness.run_root import RunRoot
 from app.zookeeper import client as zk, paths
 
 pytestmark = pytest.mark.servers("any")

@@ -10,9 +10,9 @@ import pytest
 from kazoo.protocol.states import KazooState
 
 from app.consistency.eventual import publish
-from app.demo import run_root as runs
-from app.demo.run_root import RunRoot, remove_orphaned_roots, remove_tree
 from app.errors import Unreachable
+from app.harness import run_root as runs
+from app.harness.run_root import RunRoot, remove_orphaned_roots, remove_tree
 from app.zookeeper import client as zk, paths
 from tests.conftest import STEADY_SESSION_S, eventually, listed, synced
 from tests.protocol_fixtures import cut

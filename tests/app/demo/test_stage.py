@@ -10,16 +10,16 @@ import pytest
 from kazoo.exceptions import ConnectionLoss
 
 from app.checker.history import Recorder
-from app.cluster.demo_messages import RoleAssignment
 from app.demo import nemesis
 from app.demo.console_output import Story
 from app.demo.options import parse
 from app.demo.primary_backup_group import PrimaryBackupPair
-from app.demo.run_root import RunRoot
 from app.demo.stage import Stage
 from app.demo.waiting import retry_connect
+from app.demo.worker_service.messages import RoleAssignment
 from app.demo.workload import run_clients
 from app.errors import InDoubt, NoBackup, Unreachable
+from app.harness.run_root import RunRoot
 
 
 @pytest.fixture

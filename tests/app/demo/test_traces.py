@@ -93,7 +93,9 @@ def test_conflicting_options_are_a_usage_error(options, capsys):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("script", ["app/demo/_tours/medium.py", "docs/examples/commit/demo_commit.py"])
+@pytest.mark.parametrize(
+    "script", ["app/demo/tours/primary_backup_tour.py", "docs/examples/commit/demo_commit.py"]
+)
 def test_the_trace_does_not_depend_on_the_working_or_temporary_folder(script, tmp_path):
     environ = {"PYTHONPATH": str(ROOT), "TMPDIR": str(tmp_path)}
     options = ("--simulated", "--seed", "3", "--trace", "-", *SMALL)

@@ -40,5 +40,5 @@ def test_the_exception_of_a_client_process_is_named(single_server, tmp_path):
         source.write(IN_CLIENT_PROCESSES)
     options = "--protocol", "full", *ONLY_THE_LOAD["hard"], "--operations", "12", "--json"
     environment = surroundings() | single_server.zookeeper | {"PYTHONPATH": str(tree)}
-    played = python("-m", "app.demo._tours.hard", *options, cwd=tree, env=environment)
+    played = python("-m", "app.demo.tours.quorum_tour", *options, cwd=tree, env=environment)
     assert "NameError: name 'true' is not defined (quorum.py" in json.loads(played.stdout)["witness"]

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 import app
-from app._project.folders import PACKAGES
+from app.project.folders import PACKAGES
 from tests.app.demo.playing import ROOT, SCRIPTS, assert_one_line
 from tests.commands import python
 

@@ -15,8 +15,8 @@ from typing import NamedTuple
 import numpy as np
 import tifffile
 
-from app.jobs._local_run import _run
 from app.jobs.equalize import JOB
+from app.jobs.execution.local_run import _run
 from app.jobs.job import Unusable
 from tests.app.jobs.reference import equalized, equalized_colour
 

@@ -7,8 +7,8 @@ from contextlib import closing
 
 import pytest
 
-from app.jobs.calls import Cut, Finish, Map, Reduce
-from app.jobs.checksummed_files import EMPTY
+from app.jobs.execution.calls import Cut, Finish, Map, Reduce
+from app.jobs.execution.checksummed_files import EMPTY
 from app.mapreduce import job_process
 from tests.commands import ROOT, python
 
@@ -144,8 +144,8 @@ def test_a_job_that_writes_a_log_keeps_its_process_while_its_uploads_run(process
 
 IN_ONE_PROCESS = """
 from pathlib import Path
-from app.jobs.calls import Cut
-from lab.simulated._job_reloading import ReloadingJobs
+from app.jobs.execution.calls import Cut
+from lab.simulated.job_reloading import ReloadingJobs
 
 jobs, source = ReloadingJobs(), Path("source")
 data, module = Path("app", "jobs", "text"), Path("lazy").with_suffix(".py")

@@ -5,7 +5,7 @@ import zlib
 
 import pytest
 
-from app.jobs.checksummed_files import ByteSlice, Damaged, write
+from app.jobs.execution.checksummed_files import ByteSlice, Damaged, write
 
 FEW, MANY = b"some bytes, " * 1000, bytes(range(256)) * 20_000
 

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from app.jobs.calls import Cut, Finish, Map, Reduce
-from app.jobs.checksummed_files import EMPTY, ByteSlice
+from app.jobs.execution.calls import Cut, Finish, Map, Reduce
+from app.jobs.execution.checksummed_files import EMPTY, ByteSlice
 from app.jobs.job import Unusable
 from app.mapreduce.job_process import JobProcess
 

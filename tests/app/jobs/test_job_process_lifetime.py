@@ -12,8 +12,8 @@ import eventlet
 import pytest
 
 from app.errors import Busy
-from app.jobs import message_framing
-from app.jobs.calls import Check, Cut
+from app.jobs.execution import message_framing
+from app.jobs.execution.calls import Check, Cut
 from app.mapreduce import job_process
 from app.mapreduce.job_process import JobProcess
 from tests.app.consistency.pair_participants import BackgroundCall

@@ -4,7 +4,8 @@ from unittest import mock
 
 import pytest
 
-from app.jobs import _contract, _job_state, run_locally
+from app.jobs import run_locally
+from app.jobs.execution import contract, job_state
 from app.jobs.job import Unusable
 from app.mapreduce.records import RECORD_CHILDREN
 from app.zookeeper.client import MAX_ZNODE_BYTES
@@ -65,8 +66,8 @@ def test_a_mock_sees_the_calls_of_one_run(tmp_path):
 
 def test_a_large_table_is_not_compared_after_every_task(tmp_path):
     job = Row("looks_up", LARGE_TABLE, "").load(tmp_path)
-    changes = _job_state.Snapshot.changes
-    with mock.patch.object(_job_state.Snapshot, "changes", autospec=True, side_effect=changes) as comparison:
+    changes = job_state.Snapshot.changes
+    with mock.patch.object(job_state.Snapshot, "changes", autospec=True, side_effect=changes) as comparison:
         done = run_locally(job, tmp_path / "text.txt", tmp_path / "run", chunk_size=10)
     assert comparison.call_count < len(done.split.pieces) / 10
 
@@ -84,7 +85,7 @@ def test_state_beside_a_large_table_is_found(tmp_path):
 @pytest.mark.parametrize("title", STATEFUL)
 def test_the_fewest_comparisons_give_the_same_error_as_all(title, tmp_path, monkeypatch):
     expected = STATEFUL[title].local_error(tmp_path)
-    monkeypatch.setattr("app.jobs._local_run._MAX_COMPARISONS", 1)  # as for a huge table
+    monkeypatch.setattr("app.jobs.execution.local_run._MAX_COMPARISONS", 1)  # as for a huge table
     assert repr(STATEFUL[title].local_error(tmp_path)) == repr(expected)
 
 
@@ -131,5 +132,5 @@ def test_a_missing_input_is_named(tmp_path):
 
 
 def test_the_limits_of_a_split_are_those_of_the_masters_plan():
-    limits = _contract.MAX_NUMBER, _contract.MAX_PLAN_BYTES, _contract.RESERVED_PHASES
+    limits = contract.MAX_NUMBER, contract.MAX_PLAN_BYTES, contract.RESERVED_PHASES
     assert limits == (MAX_INTEGER, MAX_ZNODE_BYTES, RECORD_CHILDREN)

@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from app.jobs._forked_call import try_in_a_copy
+from app.jobs.execution.forked_call import try_in_a_copy
 from tests.app.jobs.job_table import ANSWER, STATEFUL, Row, local_output
 
 # How to create a table, how to add an entry, and how to count the entries.
@@ -89,7 +89,7 @@ def test_state_that_is_not_a_plain_variable_is_found(state, result, tmp_path):
 def test_a_system_without_fork_gives_the_same_error(title, tmp_path, monkeypatch):
     expected = STATEFUL[title].local_error(tmp_path)
     monkeypatch.delattr("os.fork")
-    monkeypatch.setattr("app.jobs._forked_call.IS_POSIX", False)
+    monkeypatch.setattr("app.jobs.execution.forked_call.IS_POSIX", False)
     assert repr(STATEFUL[title].local_error(tmp_path)) == repr(expected)
 
 

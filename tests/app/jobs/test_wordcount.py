@@ -9,7 +9,7 @@ import pytest
 from hypothesis import assume, given, strategies as st
 
 from app.jobs import run_locally, wordcount
-from app.jobs._local_run import pieces
+from app.jobs.execution.local_run import pieces
 from app.jobs.job import Unusable
 from app.jobs.wordcount import JOB, words
 from tests.commands import python

@@ -21,14 +21,14 @@ from app.consistency.engine import transactions
 from app.consistency.engine.versions import UNWRITTEN, Version, Versioned, encode
 from app.consistency.primary_backup import Primary
 from app.errors import Refused
-from app.jobs.calls import ComputedValue
-from app.jobs.checksummed_files import ByteSlice
+from app.jobs.execution.calls import ComputedValue
+from app.jobs.execution.checksummed_files import ByteSlice
 from app.mapreduce.reduced_value import ReducedValue
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
-from proof.common.polling import until
+from proof.polling import until
 from proof.simulation.harness import RunSpec, SimulationHarness
-from proof.simulation.jobs import seals
+from proof.simulation.simulated_jobs import seals
 from proof.simulation.workloads.worker_clients import MasterClient
 from proof.simulation.workloads.worker_process import WorkerHost
 from proof.simulation.workloads.worker_workload import add_jobs

@@ -12,11 +12,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from app._crc32 import crc32
-from app._writeback import STEP_BYTES, Writeback, write_in_blocks
-from app.jobs.calls import Finish
-from app.jobs.checksummed_files import EMPTY, ByteSlice, Damaged
-from app.mapreduce import _page_cache, volume
+from app.background_sync import STEP_BYTES, Writeback, write_in_blocks
+from app.fast_crc import crc32
+from app.jobs.execution.calls import Finish
+from app.jobs.execution.checksummed_files import EMPTY, ByteSlice, Damaged
+from app.mapreduce import page_cache, volume
 from app.mapreduce.uploads import Spool
 
 pytestmark = pytest.mark.linux("copying a file in steps")
@@ -152,7 +152,7 @@ def test_a_large_file_is_released_from_the_cache_and_stays_intact(source, data, 
             released.set()
 
     monkeypatch.setattr(os, "posix_fadvise", record)
-    _page_cache.release_in_background(source, len(data))
+    page_cache.release_in_background(source, len(data))
     assert released.wait(60)
     assert source.read_bytes() == data
 

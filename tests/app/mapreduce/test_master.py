@@ -18,8 +18,8 @@ from app.consistency.engine.versions import UNWRITTEN, decode
 from app.consistency.primary_backup import Backup
 from app.consistency.quorum import W
 from app.errors import Busy, Fenced, InDoubt, Refused
-from app.jobs.calls import Check, ComputedValue, Cut
-from app.jobs.checksummed_files import write
+from app.jobs.execution.calls import Check, ComputedValue, Cut
+from app.jobs.execution.checksummed_files import write
 from app.jobs.job import Unusable
 from app.mapreduce import uploads
 from app.mapreduce.claims import Claim, Claims

@@ -6,7 +6,7 @@ import eventlet
 import pytest
 
 from app.errors import Fenced
-from app.jobs.checksummed_files import ByteSlice
+from app.jobs.execution.checksummed_files import ByteSlice
 from app.mapreduce.job_process import InProcess
 from app.mapreduce.master import phases
 from app.mapreduce.master.job_list import JobProgress

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import eventlet
 import pytest
 
-from app.jobs.checksummed_files import ByteSlice
+from app.jobs.execution.checksummed_files import ByteSlice
 from app.mapreduce.job_code import CodeMismatch
 from app.mapreduce.master.job_errors import JobFailed
 from app.mapreduce.master.job_list import JobProgress

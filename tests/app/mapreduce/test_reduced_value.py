@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from app.errors import Malformed, Refused
-from app.jobs.calls import ComputedValue
-from app.jobs.checksummed_files import ByteSlice, write
+from app.jobs.execution.calls import ComputedValue
+from app.jobs.execution.checksummed_files import ByteSlice, write
 from app.mapreduce.reduced_value import ReducedValue
 from app.zookeeper import paths
 from tests.app.mapreduce.job_participants import JOB_ID

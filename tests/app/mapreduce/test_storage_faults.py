@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from app.jobs.checksummed_files import ByteSlice, Damaged
+from app.jobs.execution.checksummed_files import ByteSlice, Damaged
 from app.mapreduce import uploads
 from app.mapreduce.uploads import UploadDisk, UploadSweeper
 from app.mapreduce.volume import Volume

@@ -11,8 +11,8 @@ from hypothesis import given, strategies as st
 
 from app import jobs
 from app.errors import Malformed, Refused
-from app.jobs.calls import JobCodeError, Reduce, SplitResult, decode_outcome, perform_and_encode
-from app.jobs.checksummed_files import EMPTY, ByteSlice, Damaged
+from app.jobs.execution.calls import JobCodeError, Reduce, SplitResult, decode_outcome, perform_and_encode
+from app.jobs.execution.checksummed_files import EMPTY, ByteSlice, Damaged
 from app.mapreduce import claims, task_retries
 from app.mapreduce.job_code import code_digest
 from app.mapreduce.master import planning as planning_module

@@ -7,8 +7,8 @@ from unittest.mock import Mock
 import eventlet
 import pytest
 
-from app.jobs.calls import ComputedValue
-from app.jobs.checksummed_files import ByteSlice
+from app.jobs.execution.calls import ComputedValue
+from app.jobs.execution.checksummed_files import ByteSlice
 from app.mapreduce.claims import MAX_MISSES, Claims
 from app.mapreduce.job_process import InProcess
 from app.mapreduce.records import Attempt, Done, Offer, Plan

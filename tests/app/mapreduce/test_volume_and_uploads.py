@@ -11,7 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 from app.errors import Busy, PayloadUnavailable, TooLarge
-from app.jobs.checksummed_files import Damaged
+from app.jobs.execution.checksummed_files import Damaged
 from app.mapreduce import volume
 from app.mapreduce.records import Manifest
 from app.mapreduce.uploads import UploadAdmission, UploadDisk

@@ -2,8 +2,8 @@
 
 import pytest
 
-from app._project.folders import TOP
-from app._project.protocols import PROTOCOLS
+from app.project.folders import TOP
+from app.project.protocols import PROTOCOLS
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS.values(), ids=PROTOCOLS)
@@ -13,7 +13,7 @@ def test_every_part_of_a_protocol_exists(protocol):
         protocol.script,
         protocol.tour,
         f"proof/simulation/workloads/{protocol.name}_workload.py",
-        f"lab/scenarios/_protocols/{protocol.moves}.py",
+        f"lab/scenarios/protocols/{protocol.moves}.py",
         *(f"homework/{name}.py" for name in protocol.assignments),
     ]
     assert [file for file in files if file and not (TOP / file).is_file()] == []

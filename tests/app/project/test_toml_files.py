@@ -2,7 +2,7 @@
 
 import pytest
 
-from app._project.toml_files import Table, TomlError, read_toml
+from app.project.toml_files import Table, TomlError, read_toml
 
 TEXT = '# Größe\n[[level]]\ntitle = "one"\n\n[[level]]\ntitle = """two\nlines"""\nsizes = [1, 2]\n'
 

@@ -8,7 +8,7 @@ import pytest
 from app.checker.demo_checks import injected_faults
 from app.checker.history import FaultEvent, History
 from app.harness.faults import HEALED_BY, Fault
-from app.trace._fault_table import ENDINGS, FAULTS, active_after, label_of
+from app.trace.fault_table import ENDINGS, FAULTS, active_after, label_of
 from app.viewer.replay.run_state import RunState
 from app.viewer.spans import spans
 

@@ -74,7 +74,7 @@ def test_the_checksum_is_computed_in_blocks_and_outside_the_sessions_thread(get,
         calls.add((len(block), threading.current_thread() is threading.main_thread()))
         return zlib.crc32(block, start)
 
-    monkeypatch.setattr(downloads._crc32, "crc32", crc32)
+    monkeypatch.setattr(downloads.fast_crc, "crc32", crc32)
     get()
     assert calls == {(100, False), (60, False)}
 

@@ -18,7 +18,7 @@ from app.consistency.eventual import encoded, publish
 from app.zookeeper import client as zk, paths
 from lab.console import print_to_stderr
 from lab.workers import Workers
-from proof.common.worker_cluster import WorkerCluster
+from proof.worker_cluster import WorkerCluster
 from tests.app.jobs.reference import equalized
 from tests.app.worker.forked_workers import WORKER, ForkingDirectory
 from tests.client import PATIENCE_S, TRIES, Client

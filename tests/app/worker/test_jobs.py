@@ -86,7 +86,7 @@ def test_job_list_can_be_paged_after_a_master_failover(cluster):
 def test_uploader_script_of_make_test_cluster_succeeds(cluster, tmp_path):
     """The script normally runs in a pod, where no other test covers it."""
     (tmp_path / "enough").touch()
-    script = (ROOT / "proof/cluster/uploader.py").read_text(encoding="utf-8")
+    script = (ROOT / "proof/on_kubernetes/uploader.py").read_text(encoding="utf-8")
     process = python("-", cluster.master_url(), tmp_path, "60", input=script)
 
     assert (process.returncode, process.stdout.partition(":")[0], process.stderr) == (0, "4 uploads", "")

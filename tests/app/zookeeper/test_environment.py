@@ -7,7 +7,7 @@ import pytest
 
 from app.classroom.fault_commands import CRASH, FaultCommand
 from app.classroom.fault_injector import FaultInjector, crash
-from app.cluster.demo_guest_actor import Actor
+from app.demo.actor import Actor
 from app.errors import Unreachable
 from app.web.cluster_logs import connect_to_worker
 from app.zookeeper import client as zk

@@ -10,8 +10,8 @@ from functools import partial
 import httpx
 import pytest
 
+from lab.real_servers.ensemble import free_ports
 from lab.tcp_proxy import Proxy, Route
-from lab.zookeeper.ensemble import free_ports
 from tests.client import PATIENCE_S
 from tests.commands import python
 from tests.conftest import ROOT, eventually

@@ -12,16 +12,16 @@ import pytest
 from kazoo.exceptions import NoAuthError
 from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
-from app.cluster.demo_guests import Guests
 from app.cluster.election import owned_seats
 from app.consistency.engine.transactions import is_used, unfinished_ids
+from app.demo.worker_service.invitations import Guests
 from app.errors import Unreadable
 from app.mapreduce.master.recovery import _list_jobs
 from app.mapreduce.task_worker import TaskWorkers
 from app.zookeeper import client as zk, paths
 from app.zookeeper.root_znodes import create_missing
 from lab.console import print_to_stderr
-from lab.zookeeper import docker_backend
+from lab.real_servers import docker_backend
 from tests.app.cluster import test_election
 from tests.conftest import Ensemble
 from tests.lab.conftest import need

@@ -12,7 +12,7 @@ import docker
 import pytest
 
 from app.zookeeper import paths
-from lab.zookeeper import docker_backend
+from lab.real_servers import docker_backend
 from tests.client import Client
 from tests.conftest import ROOT, until, znodes_below
 from tests.k8s.containers.api import MOUNTED_AT, Api

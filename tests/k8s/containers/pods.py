@@ -11,7 +11,7 @@ from typing import Any
 
 import httpx
 
-from lab.zookeeper import docker_backend
+from lab.real_servers import docker_backend
 from tests.conftest import until
 from tests.k8s.manifests import Object, containers, mebibytes, pod
 

@@ -11,7 +11,7 @@ import pytest
 from app.trace.reader import load_trace
 from app.viewer import replay_data
 from lab.scenarios import Scenario
-from lab.scenarios._command import main
+from lab.scenarios.command import main
 from tests.commands import ROOT
 from tests.homework import register_answers
 

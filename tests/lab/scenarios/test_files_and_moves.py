@@ -3,7 +3,7 @@
 import pytest
 
 from lab.scenarios import BadMove, Game, Scenario, ScenarioError, transcript
-from lab.scenarios._file import MAX_MOVES
+from lab.scenarios.scenario_file import MAX_MOVES
 from tests.lab.scenarios.playing import played
 
 TEXT = "quorum initial=green r=1\n> Voilà.\nA writes blue\nA <-> 1 2\nA -> 1\n"

@@ -8,8 +8,8 @@ import pytest
 from app.checker.linearizability import check_registers
 from app.checker.textbook_notation import read_textbook_notation
 from lab.scenarios import BadMove, Game
-from lab.scenarios._frames import frame, textbook_text
-from lab.scenarios._levels import Level, LevelGame
+from lab.scenarios.frames import frame, textbook_text
+from lab.scenarios.levels import Level, LevelGame
 
 
 def frame_after(first_line, *moves, **options):

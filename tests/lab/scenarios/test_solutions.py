@@ -9,7 +9,7 @@ import pytest
 
 from app.consistency import quorum
 from homework.grading.find_solution import find_solutions
-from lab.scenarios import BadMove, Game, Scenario, ScenarioError, _sandbox, transcript
+from lab.scenarios import BadMove, Game, Scenario, ScenarioError, sandbox, transcript
 from tests.commands import ROOT
 from tests.homework import causal_answers, eventual_answers, pair_answers, quorum_answers, register_answers
 from tests.lab.scenarios.playing import as_file, play_randomly, played
@@ -86,11 +86,11 @@ LOOPS = {
 @pytest.mark.parametrize(("loop", "has_timer"), [*((loop, True) for loop in LOOPS), ("computes", False)])
 def test_an_endless_loop_ends_the_move_which_can_be_undone(loop, has_timer, solution, monkeypatch):
     if not has_timer:
-        monkeypatch.setattr(_sandbox, "_HAS_TIMER_SIGNAL", False)
+        monkeypatch.setattr(sandbox, "_HAS_TIMER_SIGNAL", False)
     with Game("quorum", solution=solution(with_newest(LOOPS[loop]))) as game:
         game.play("B reads")
         with monkeypatch.context() as patches:
-            patches.setattr(_sandbox, "MOVE_LIMIT_S", 0.3)
+            patches.setattr(sandbox, "MOVE_LIMIT_S", 0.3)
             assert game.play("run B").has_failed
         with pytest.raises(BadMove):
             game.play("crash 1")
@@ -101,7 +101,7 @@ def test_an_endless_loop_ends_the_move_which_can_be_undone(loop, has_timer, solu
 @pytest.fixture
 def without_timer_signal(monkeypatch):
     """Limit the code as a browser and Windows do."""
-    monkeypatch.setattr(_sandbox, "_HAS_TIMER_SIGNAL", False)
+    monkeypatch.setattr(sandbox, "_HAS_TIMER_SIGNAL", False)
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from kazoo.protocol.serialization import Create
 from kazoo.security import OPEN_ACL_UNSAFE
 
 from lab.simulated import znode_tree
-from lab.simulated._child_names import with_name, without_name
+from lab.simulated.child_names import with_name, without_name
 
 
 @pytest.mark.parametrize("seed", range(3))

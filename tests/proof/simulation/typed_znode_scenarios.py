@@ -12,7 +12,7 @@ from pathlib import Path, PurePosixPath
 import eventlet
 
 from app.show_znode import describe_znode
-from proof.common.polling import until
+from proof.polling import until
 from proof.simulation.harness import RunSpec, SimulationHarness
 from proof.simulation.workloads.worker_clients import MasterClient
 from proof.simulation.workloads.worker_process import WorkerHost

@@ -13,17 +13,17 @@ import eventlet
 
 from app import jobs
 from app.consistency.engine.transactions import job_id_for
-from app.demo.run_root import remove_tree
 from app.harness.faults import InjectionPoint
+from app.harness.run_root import remove_tree
 from app.mapreduce.claims import Claims
 from app.mapreduce.job_code import code_digest
 from app.mapreduce.master.task_queue import TaskBoard
 from app.mapreduce.records import Done
 from app.mapreduce.volume import Volume
 from app.zookeeper import client as zk, paths
-from proof.common.polling import until
+from proof.polling import until
 from proof.simulation.harness import RunSpec, SimulationHarness
-from proof.simulation.jobs import seals
+from proof.simulation.simulated_jobs import seals
 from proof.simulation.workloads.worker_clients import TrackedUpload
 from proof.simulation.workloads.worker_workload import WorkerRun, _finish_and_audit, add_jobs, change_master
 from tests.proof.simulation.playing import answer

@@ -80,7 +80,7 @@ def run_edited(name, old, new, tmp_path, *selection):
     assert code.count(old) == 1
     (tmp_path / f"demo_{name}.py").write_text(code.replace(old, new), encoding="utf-8")
     shutil.copy(ROOT / "tests" / "scripts" / f"test_{name}.py", tmp_path)
-    plugin = ("-p", "no:k8s_zk_template", "-p", "lab._testing.plugin")
+    plugin = ("-p", "no:k8s_zk_template", "-p", "lab.pytest_plugin.plugin")
     options = ("--zookeeper", "simulated", "-x", "--tb=line", *selection)
     variables = surroundings("PYTEST_ADDOPTS") | {"PYTHONPATH": os.fspath(ROOT)}
     return python("-m", "pytest", *plugin, *options, cwd=tmp_path, env=variables)

@@ -60,7 +60,7 @@ def test_every_way_in_runs_an_edited_method(name, place, tmp_path):
         "piped": run("-", input=edited, encoding="utf-8"),
     }
     imported = run("-c", f"from {script.removesuffix('.py')} import *\n{call}")
-    plugin = ("-p", "no:k8s_zk_template", "-p", "lab._testing.plugin")
+    plugin = ("-p", "no:k8s_zk_template", "-p", "lab.pytest_plugin.plugin")
     tested = run("-m", "pytest", *plugin, "--zookeeper", "simulated", "-x", test)
 
     for way, process in stories.items():

@@ -15,13 +15,13 @@ from tempfile import TemporaryDirectory
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from app.trace.reader import load_trace
 from app.viewer.replay.scene_packing import _expanded
-from tests.lab.testing.student_folder import new_folder, run_pytest
+from tests.lab.pytest_plugin.student_folder import new_folder, run_pytest
 
 TOP = Path(__file__).resolve().parents[4]
 PROGRAMS = {
-    "quorum": "app/demo/_tours/hard.py",
-    "primary-backup": "app/demo/_tours/medium.py",
-    "eventual": "app/demo/_tours/easy.py",
+    "quorum": "app/demo/tours/quorum_tour.py",
+    "primary-backup": "app/demo/tours/primary_backup_tour.py",
+    "eventual": "app/demo/tours/eventual_tour.py",
     "causal": "app/demo/causal/demo_causal.py",
     "general": "docs/examples/demo_cache.py",
     "pair workload": "pair",

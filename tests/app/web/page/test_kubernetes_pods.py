@@ -2,7 +2,7 @@
 
 import pytest
 
-from app._project.folders import TOP
+from app.project.folders import TOP
 
 pytestmark = pytest.mark.slow
 

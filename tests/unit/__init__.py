@@ -1,1 +1,0 @@
-"""Two helper modules that releases have documented under these import paths. There are no tests here."""
