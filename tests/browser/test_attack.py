@@ -9,7 +9,7 @@ from browser.runtime.attack import Attack, answer
 from homework.grading.counterexamples import search
 from homework.grading.isolated_run import starter_file
 from lab.scenarios import sandbox
-from tests.homework.test_short_scenario import UNSAFE
+from tests.homework.grading.test_short_scenario import UNSAFE
 
 pytestmark = pytest.mark.slow
 PLAYABLE = [name for name, task in workbench.tasks().items() if task["has_moves"]]

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from tests.browser.pages import block_python, submit
-from tests.homework.test_answers import rows_of_mistakes
+from tests.homework.grading.test_answers import rows_of_mistakes
 from tests.translation import changed_by_translation, translate
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]

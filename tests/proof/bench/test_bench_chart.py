@@ -9,7 +9,7 @@ import pytest
 
 from proof.bench.results import BenchmarkResults
 from proof.bench.sampling import Point, Series
-from tests.proof.test_bench_scaling import report
+from tests.proof.bench.test_bench_scaling import report
 
 SVG = "{http://www.w3.org/2000/svg}"
 

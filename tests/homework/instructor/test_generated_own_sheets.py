@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.homework.generated_courses import EXPORTS, FORMATS, MOODLE, generated_course, graded
+from tests.homework.instructor.generated_courses import EXPORTS, FORMATS, MOODLE, generated_course, graded
 
 # Pairs who share a name, mirrored names, and a column of teams that resembles Moodle's identifiers.
 RARE_SEEDS = (1428, 4723, 1905, 2857, 2021, 4572)

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from homework.instructor import collect
-from tests.homework.classes import use_fake_grader, zipped
+from tests.homework.instructor.classes import use_fake_grader, zipped
 from tests.slow_cases import slow_if
 
 FIRST_NAMES = [

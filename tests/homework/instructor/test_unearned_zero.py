@@ -15,7 +15,7 @@ from homework.instructor.gradebook_columns import Choices
 from homework.instructor.grading_plan import describe, make_plan
 from homework.instructor.submissions import Task
 from tests.homework import ANSWERS
-from tests.homework.classes import MOODLE, ONE, TWO, zipped
+from tests.homework.instructor.classes import MOODLE, ONE, TWO, zipped
 
 QUORUM, REGISTER = ANSWERS["quorum"].RIGHT, ANSWERS["register"].RIGHT
 NAMES = ("eventual", "quorum", "register", "pair", "causal", "tasks")

@@ -1,6 +1,7 @@
 """These helpers generate a course, and grade it as an instructor who does what each refusal says.
 
-The reference is the generated class. ``python -m tests.homework.generated_courses N`` tries N courses.
+The reference is the generated class.
+``python -m tests.homework.instructor.generated_courses N`` tries N courses.
 """
 
 import csv
@@ -13,7 +14,7 @@ from dataclasses import dataclass, replace
 from decimal import Decimal
 
 from homework.instructor import PlanError
-from tests.homework.classes import plan_and_fill
+from tests.homework.instructor.classes import plan_and_fill
 
 FIRST_NAMES = ["Ann", "Anna", "Max", "Zoë", "Zoe", "Иван", "Li", "Wei", "Thị Minh", "Jean-Luc", "José"]
 LAST_NAMES = ["Lee", "O'Neil", "Петров", "王", "Li", "Wei", "Müller", "van der Berg", "Alder", "Max"]

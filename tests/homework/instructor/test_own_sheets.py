@@ -6,7 +6,7 @@ from decimal import Decimal
 import pytest
 
 from homework.instructor import PlanError
-from tests.homework.classes import plan_and_fill, plan_lines
+from tests.homework.instructor.classes import plan_and_fill, plan_lines
 
 NAMES = [("Alice", "Alder"), ("Bob", "Birch"), ("Carol", "Cedar"), ("Dan", "Dogwood")]
 PEOPLE = [

@@ -23,8 +23,8 @@ from proof import mutants
 from proof.mutants import copy_source_tree
 from tests.conftest import ROOT
 from tests.homework import handed_in, quorum_answers
-from tests.homework.classes import MOODLE, ONE, TWO, FakeRunner, solution, zipped
 from tests.homework.habits import with_habits
+from tests.homework.instructor.classes import MOODLE, ONE, TWO, FakeRunner, solution, zipped
 
 RIGHT = quorum_answers.RIGHT
 # No function is correct, so that this file is graded without a simulation.

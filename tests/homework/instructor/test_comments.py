@@ -14,7 +14,7 @@ from homework.instructor.grade_export import filled_gradebook
 from homework.instructor.gradebook_columns import Choices
 from homework.instructor.grading_plan import make_plan
 from homework.instructor.submissions import Task
-from tests.homework.classes import MOODLE, ONE, zipped
+from tests.homework.instructor.classes import MOODLE, ONE, zipped
 
 PLAIN = "ID,Name,Grade,Comment\r\n11,Student Øne,,\r\n"
 PIECES = [*"<>&;=+-@＝\"',é", ">=", "<=", "->", "<b>", "<!--", "&gt;", "&#61;", "a b", "SUM(A1)"]

@@ -11,7 +11,7 @@ from homework.instructor.batch_grading import Outcome
 from homework.instructor.grade_export import filled_gradebook
 from homework.instructor.gradebook_columns import Choices
 from homework.instructor.grading_plan import describe, make_plan
-from tests.homework.classes import CANVAS, MOODLE, ONE, FakeRunner, zipped
+from tests.homework.instructor.classes import CANVAS, MOODLE, ONE, FakeRunner, zipped
 
 FROM_MOODLE, FROM_CANVAS = {ONE + "quorum.py": "100"}, {"one_11_90_quorum.py": "37"}
 MOODLE_FILLED = MOODLE.replace("Red,,20.00,-,", "Red,20,20.00,-,All tests passed.", 1)

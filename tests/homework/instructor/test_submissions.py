@@ -11,7 +11,7 @@ from homework.instructor.grading_plan import describe, make_plan
 from homework.instructor.platform_file_names import Platform
 from tests.commands import ROOT
 from tests.homework import quorum_answers
-from tests.homework.classes import ONE, TWO, solution, word_in, zipped
+from tests.homework.instructor.classes import ONE, TWO, solution, word_in, zipped
 
 FIRST, SECOND = "attempt_2026-12-01-10-00-00", "attempt_2026-12-02-10-00-00"
 STARTER, WORK = (ROOT / "homework" / "quorum.py").read_text("utf-8"), quorum_answers.RIGHT

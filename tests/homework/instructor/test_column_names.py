@@ -6,8 +6,8 @@ from decimal import Decimal
 import pytest
 
 from homework.instructor import PlanError
-from tests.homework.classes import MOODLE, ONE, plan_and_fill
-from tests.homework.test_own_sheets import assert_graded, filled, folders, sheet
+from tests.homework.instructor.classes import MOODLE, ONE, plan_and_fill
+from tests.homework.instructor.test_own_sheets import assert_graded, filled, folders, sheet
 
 # The heading of an assignment in Blackboard, Brightspace and Moodle's gradebook.
 HEADINGS = [

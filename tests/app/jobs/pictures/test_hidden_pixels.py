@@ -13,8 +13,8 @@ import tifffile
 
 from app.jobs.equalize import JOB
 from tests.app.jobs import every_tiff
+from tests.app.jobs.pictures.test_image_limits import output_pixels, refusal_message, tiff
 from tests.app.jobs.reference import assert_equalized_where_visible, equalized
-from tests.app.jobs.test_image_limits import output_pixels, refusal_message, tiff
 
 SHAPE = 37, 21
 VISIBLE = np.random.default_rng(1).random(SHAPE) < 0.6
