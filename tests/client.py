@@ -63,7 +63,7 @@ class Client(ABC):
         headers = {"Idempotency-Key": key} if key else {}
         return self.ask("/upload", "POST", files={"image": (name, data)}, data=fields, headers=headers)
 
-    def insist(self, data, key, name="picture.png", **fields):
+    def retry_until_acknowledged(self, data, key, name="picture.png", **fields):
         """Retry an upload with the same idempotency key until it is stored, and return the job's id.
 
         Raises:
@@ -84,7 +84,7 @@ class Client(ABC):
         """Upload like ``stored``, and return the key that succeeded and the job's id."""
         for _ in range(TRIES):
             with suppress(AbortedError):
-                return (key := str(uuid.uuid4())), self.insist(data, key, name, **fields)
+                return (key := str(uuid.uuid4())), self.retry_until_acknowledged(data, key, name, **fields)
         raise AssertionError(f"{TRIES} uploads were aborted")
 
     def job(self, job_id):

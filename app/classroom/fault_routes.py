@@ -30,7 +30,7 @@ def fault_routes(pod: str, own: ActiveFault, tracker: FaultTracker) -> tuple[Rou
 
     return (
         ("/faults/own", "GET", own.own_faults),
-        ("/faults/own", "POST", own.obey),
+        ("/faults/own", "POST", own.apply_command),
         ("/faults", "GET", list_faults),
         ("/faults", "POST", apply_fault),
     )

@@ -61,7 +61,7 @@ Guarantee: TypeAlias = Literal[
 
 REPLICAS = (1, 2, 3)
 ZERO: Vector = (0, 0, 0)
-FULL: tuple[Guarantee, ...] = get_args(Guarantee)
+ALL_GUARANTEES: tuple[Guarantee, ...] = get_args(Guarantee)
 NAIVE: tuple[Guarantee, ...] = ()
 
 # How many of its own writes a replica keeps for its peers. A peer that lacks more gets the whole state.
@@ -232,8 +232,8 @@ class Client:
             print(client.read(second, "password").value)  # waits until the second replica has "tulip"
 
     Args:
-        guarantees: The session guarantees to switch on: ``FULL``, ``NAIVE``, or some of the names in
-            ``FULL``.
+        guarantees: The guarantees to switch on: ``ALL_GUARANTEES``, ``NAIVE``, or some of the names in
+            ``ALL_GUARANTEES``.
         wait_s: How long a replica that is behind may wait for the missing writes, in seconds.
 
     Attributes:
@@ -244,9 +244,11 @@ class Client:
         BadSettingError: A guarantee is unknown.
     """
 
-    def __init__(self, guarantees: Collection[Guarantee] = FULL, *, wait_s: float = 2.0) -> None:
-        if unknown := set(guarantees) - set(FULL):
-            raise BadSettingError(f"{min(unknown)!r} is not a session guarantee: use {', '.join(FULL)}")
+    def __init__(self, guarantees: Collection[Guarantee] = ALL_GUARANTEES, *, wait_s: float = 2.0) -> None:
+        if unknown := set(guarantees) - set(ALL_GUARANTEES):
+            raise BadSettingError(
+                f"{min(unknown)!r} is not a session guarantee: use {', '.join(ALL_GUARANTEES)}"
+            )
         self.guarantees = guarantees
         self.wait_s = wait_s
         self.read_vector = ZERO

@@ -48,7 +48,7 @@ class ClientLinks:
         self.hosts = [link.hosts for link in self._links]
 
     @contextmanager
-    def harmed(
+    def with_faults(
         self, quorum: Quorum, choose: random.Random, moments: InjectionPoints, turns: NemesisSchedule
     ) -> Iterator[None]:
         """Repeatedly cut or slow a majority of the links while the block runs. Then heal them.

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 from app.checker.history import Recorder, Value, Version
-from app.consistency.causal import FULL, Client, Guarantee, Replica, Write
+from app.consistency.causal import ALL_GUARANTEES, Client, Guarantee, Replica, Write
 from app.harness.operation_recording import recorded_read, recorded_write
 from app.trace import trace_client
 
@@ -31,7 +31,7 @@ class RecordedClient:
         self,
         recorder: Recorder,
         name: str,
-        guarantees: Collection[Guarantee] = FULL,
+        guarantees: Collection[Guarantee] = ALL_GUARANTEES,
         *,
         wait_s: float = 2.0,
         prefix: str = "",

@@ -11,7 +11,7 @@ from app.project.folders import TOP
 _PACKAGES = ("app", "lab")
 _TOOLS = (
     *("eventlet", "kazoo", "contextlib", "threading", "__patched_module_", "__main__"),
-    *("lab.pytest_plugin", "lab.simulated", "app.harness.run_root", "app.harness", "app.zookeeper"),
+    *("lab.pytest_plugin", "lab.simulated", "app.harness", "app.zookeeper"),
 )
 _INSTALLED = {"site-packages", "dist-packages"}
 

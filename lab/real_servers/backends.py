@@ -269,7 +269,7 @@ class _ControlHandler(socketserver.StreamRequestHandler):
         ensemble_commands: dict[str, Callable[[], Any]] = {
             "status": lambda: [{**server.row(), "mode": server.mode()} for server in ensemble.servers],
             "leader": lambda: leader.index if (leader := ensemble.leader()) else None,
-            "mend": ensemble.mend,
+            "mend": ensemble.heal_all,
         }
         if verb in ensemble_commands:
             return ensemble_commands[verb]()

@@ -253,7 +253,7 @@ class Ensemble:
                 raise EnsembleError(_describe_unready(answers))
             sleep(0.1)
 
-    def mend(self) -> None:
+    def heal_all(self) -> None:
         """Resume, heal and restart every server, and wait until the ensemble is ready."""
         with self.orders():
             for server in self.servers:

@@ -74,12 +74,12 @@ class Session:
         self._introduce()
         while (typed := self._read_move()) not in (None, "quit", "exit"):
             try:
-                self._obey(str(typed))
+                self._run_command(str(typed))
             except AppError as error:
                 self._refuse(error)
         return self._game
 
-    def _obey(self, typed: str) -> None:
+    def _run_command(self, typed: str) -> None:
         word, _, rest = typed.partition(" ")
         commands = {"help": self._help, "?": self._help, "moves": self._list_moves, "undo": self._undo}
         commands |= {"compare": self._compare, "save": self._save, "new": self._new}

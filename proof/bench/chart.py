@@ -58,8 +58,8 @@ def _operations(axes: Axes, rows: Sequence[OperationLatency]) -> None:
     lines = range(len(rows))
     axes.plot([row.ours_ms for row in rows], lines, linestyle="none", label="correct version")
     axes.plot([row.floor_ms for row in rows], lines, linestyle="none", label="baseline")
-    notes = [math.nan if row.notes_ms is None else row.notes_ms for row in rows]
-    axes.plot(notes, lines, linestyle="none", label="naive version")
+    naive = [math.nan if row.notes_ms is None else row.notes_ms for row in rows]
+    axes.plot(naive, lines, linestyle="none", label="naive version")
     axes.set(title="Operations", xlabel="median latency (ms)", xscale="log")
     axes.set_yticks(lines, [label(row.operation) for row in rows])
     axes.invert_yaxis()

@@ -132,12 +132,10 @@ MADE = {
     "NAME.py",
     "SCRIPT.py",
     "demo_copy.py",  # a script that a test writes
-    "app/_",  # a prefix of several modules
     "NAME_cases.py",
     "NAME_in_place.py",
     "NAME_MISTAKE.patch",
     "mutant.patch",
-    "app/cluster/demo_guest",  # a prefix of several modules
     "demo_hard.py",
     "lab/tab",  # for a user's own pages
     "breakers.py",  # the build of the site copies a shim to this name

@@ -57,4 +57,4 @@ def module_ensemble(backend):
 @pytest.fixture
 def ensemble(module_ensemble):
     yield module_ensemble
-    module_ensemble.mend()
+    module_ensemble.heal_all()

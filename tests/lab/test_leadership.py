@@ -98,7 +98,7 @@ def test_watch_survives_a_server_restart_and_a_stopped_client(monkeypatch):
             until(lambda: heard(None), lambda: leaders)
             ensemble.servers[0].kill()
             until(lambda: not followed.connected, lambda: leaders)
-            ensemble.mend()
+            ensemble.heal_all()
             client.retry(client.set, paths.EPOCH, FIRST.to_bytes())
             until(lambda: heard("worker-1"), lambda: leaders)
             followed._client.stop()

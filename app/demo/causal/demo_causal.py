@@ -233,12 +233,12 @@ def reply_before_question(group: ReplicaGroup) -> None:
     _end(group, "writes follow reads")
 
 
-def _begin(group: ReplicaGroup, guarantee: Guarantee, story: str, naive: str, full: str | None) -> None:
+def _begin(group: ReplicaGroup, guarantee: Guarantee, story: str, naive: str, correct: str | None) -> None:
     """Begin the act for a story. ``naive`` and ``full`` name its questions for ``--step``."""
     if group.is_naive:
         group.act(f"Naive version: {story}", naive)
     else:
-        group.act(f"With {guarantee}: {story}", full)
+        group.act(f"With {guarantee}: {story}", correct)
         group.say(f"Only {guarantee} is switched on: {_MEANINGS[guarantee]}.")
 
 

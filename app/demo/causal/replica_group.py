@@ -8,7 +8,7 @@ from typing import Any
 from app.checker.causal_checks import check_models
 from app.checker.history import History
 from app.consistency import causal
-from app.consistency.causal import FULL, NAIVE, REPLICAS, ZERO, Guarantee, Replica, Write
+from app.consistency.causal import ALL_GUARANTEES, NAIVE, REPLICAS, ZERO, Guarantee, Replica, Write
 from app.consistency.engine.replicas import ReplicaHost, Replicas
 from app.consistency.quorum import Quorum, Register
 from app.demo.causal.network import Network, ReplicaActor
@@ -107,7 +107,7 @@ class ReplicaGroup:
         """Whether the naive version is being shown."""
         return self.stage.protocol == "notes"
 
-    def client(self, name: str, guarantees: Collection[Guarantee] = FULL) -> RecordedClient:
+    def client(self, name: str, guarantees: Collection[Guarantee] = ALL_GUARANTEES) -> RecordedClient:
         """Return a new client with these guarantees, or with none while the naive version is shown."""
         chosen = NAIVE if self.is_naive else guarantees
         return RecordedClient(self.stage.recorder, name, chosen, wait_s=WAIT_S, prefix=self.stage.key(""))

@@ -119,7 +119,7 @@ def _acts_for_sizes(sizes: quorum.Quorum, protocol: str) -> list[Callable[[Repli
     if protocol == "notes":
         return [naive_read_is_stale]
     return [
-        full_read_is_fresh,
+        correct_read_is_fresh,
         write_survives_two_crashes,
         concurrent_writes_get_one_order,
         read_writes_back,
@@ -141,7 +141,7 @@ def naive_read_is_stale(replicas: ReplicaSet) -> None:
     story.say("The naive version compares znode versions. A znode version counts the writes to one replica.")
 
     object_id = stage.unique("as_in_the_notes")
-    client = replicas.client("client-1", object_id)  # this client uses NotesRegister, the naive version
+    client = replicas.client("client-1", object_id)  # this client uses NaiveRegister, the naive version
     replicas.missed_writes(client.write)
     value = client.read()
 
@@ -153,7 +153,7 @@ def naive_read_is_stale(replicas: ReplicaSet) -> None:
     story.verdict_of(judge_registers(stage.history("notes")))
 
 
-def full_read_is_fresh(replicas: ReplicaSet) -> None:
+def correct_read_is_fresh(replicas: ReplicaSet) -> None:
     """Show that the correct version reads the newest value after the same missed writes."""
     stage = replicas.stage
     story = stage.story

@@ -28,7 +28,7 @@ from kazoo.exceptions import BadVersionError, NoNodeError
 
 from app.consistency.engine.announcement import Announcement, put_ephemeral
 from app.demo.worker_service.messages import Reply, Report, Request, machine_id
-from app.demo.worker_service.remote_role import GuestRole
+from app.demo.worker_service.remote_role import RemoteRole
 from app.errors import AppError, InDoubt, Refused, Unreachable
 from app.exception_hooks import Collector
 from app.zookeeper import client as zk, paths
@@ -38,7 +38,7 @@ log = logging.getLogger(__name__)
 
 # The limit on demos that use one worker at the same time. A class of a dozen students takes turns. Each guest
 # costs a session, a link and a few green threads.
-MAX_GUESTS = 8
+MAX_RUNS = 8
 # Seconds to wait for all guests to stop. They stop concurrently, and each needs a few seconds if ZooKeeper
 # does not reply.
 _STOP_TIMEOUT_S = 4.0
@@ -55,7 +55,7 @@ _TAIL = 16
 _REQUEST_ERRORS: tuple[type[Exception], ...] = (*zk.NO_REPLY, zk.TransactionFailed, OSError)
 
 
-class Guest:
+class Participation:
     """A worker's participation in one demo run. It serves the run's requests and reports its state.
 
     Args:
@@ -74,7 +74,7 @@ class Guest:
         run_id: str,
         hosts: str,
         folder: Path,
-        on_end: Callable[["Guest"], None],
+        on_end: Callable[["Participation"], None],
     ) -> None:
         self._client = client
         self._name = name
@@ -92,7 +92,7 @@ class Guest:
         self._taken: set[str] = set()
         self._ownerless_at: float | None = None
         self._leaving = False
-        self._role = GuestRole(name, hosts, self._root, folder, self._reporting.wake)
+        self._role = RemoteRole(name, hosts, self._root, folder, self._reporting.wake)
         self._errors = Collector(self._reporting.wake)
 
     def start(self) -> None:
@@ -203,7 +203,7 @@ class Guest:
             self._serving.wake()
 
 
-class Guests:
+class TourService:
     """All guests of one worker. It watches ``/demos`` and accepts invitations until it is stopped.
 
     Args:
@@ -221,28 +221,28 @@ class Guests:
         self._name = name
         self._hosts = hosts
         self._folder = folder
-        self._guests: dict[str, Guest] = {}
+        self._runs: dict[str, Participation] = {}
         self._known: set[str] = set()
         self._reconciler = Reconciler(client, "invitations", self._reconcile, not_now=_TRANSIENT_ERRORS)
         self.start = self._reconciler.start
-        self._stopping_guests = eventlet.GreenPool(2 * MAX_GUESTS)
+        self._stopping = eventlet.GreenPool(2 * MAX_RUNS)
 
     def stop(self) -> None:
         """Stop all guests. Their folders are kept, as after a crash, until their runs are over."""
         self._reconciler.stop()
-        for guest in self._guests.values():
-            self._stopping_guests.spawn_n(guest.stop)
-        self._guests.clear()
+        for participation in self._runs.values():
+            self._stopping.spawn_n(participation.stop)
+        self._runs.clear()
         with eventlet.Timeout(_STOP_TIMEOUT_S, False):
-            self._stopping_guests.waitall()
+            self._stopping.waitall()
 
     def _reconcile(self) -> None:
         deadline = zk.Deadline(zk.STEP_S)
         zk.ensure(self._client, (paths.DEMOS,), deadline)
         found = zk.wait(self._client.get_children_async(paths.DEMOS, watch=self._reconciler.wake), deadline)
         runs = set(paths.valid_names(found))
-        for run_id in set(self._guests) - runs:
-            self._end(self._guests[run_id])
+        for run_id in set(self._runs) - runs:
+            self._end(self._runs[run_id])
         invitation = paths.cast(self._name)
         new = runs - self._known
         checks = [(run_id, self._client.exists_async(paths.run(run_id) + invitation)) for run_id in new]
@@ -254,14 +254,14 @@ class Guests:
         tpool.execute(_remove_finished_runs, self._folder, runs)
 
     def _accept(self, run_id: str) -> None:
-        if len(self._guests) >= MAX_GUESTS:
+        if len(self._runs) >= MAX_RUNS:
             log.warning(
                 "%s cannot join the demo run %s, because it already takes part in %d runs",
                 self._name,
                 run_id,
-                MAX_GUESTS,
+                MAX_RUNS,
             )
-            reason = f"{self._name} already takes part in {MAX_GUESTS} demos: wait until one has ended"
+            reason = f"{self._name} already takes part in {MAX_RUNS} demos: wait until one has ended"
             report = Report(incarnation="declined", machine=machine_id(), declined=reason)
             with suppress(NoNodeError):  # the run is over
                 put_ephemeral(
@@ -270,21 +270,24 @@ class Guests:
             return
         log.info("%s takes part in the demo run %s", self._name, run_id)
         folder = self._folder / run_id
-        guest = Guest(self._client, self._name, run_id, self._hosts, folder, self._end)
-        self._guests[run_id] = guest
-        guest.start()
+        participation = Participation(self._client, self._name, run_id, self._hosts, folder, self._end)
+        self._runs[run_id] = participation
+        participation.start()
 
-    def _end(self, guest: Guest) -> None:
-        if self._guests.pop(guest.run_id, None) is guest:
-            self._stopping_guests.spawn_n(self._stop_and_remove, guest)
+    def _end(self, participation: Participation) -> None:
+        if self._runs.pop(participation.run_id, None) is participation:
+            self._stopping.spawn_n(self._stop_and_remove, participation)
 
-    def _stop_and_remove(self, guest: Guest) -> None:
-        guest.stop()
+    def _stop_and_remove(self, participation: Participation) -> None:
+        participation.stop()
         try:
-            tpool.execute(_remove, self._folder / guest.run_id)
+            tpool.execute(_remove, self._folder / participation.run_id)
         except OSError as error:
             log.warning(
-                "%s could not remove the folder of the demo run %s: %s", self._name, guest.run_id, error
+                "%s could not remove the folder of the demo run %s: %s",
+                self._name,
+                participation.run_id,
+                error,
             )
 
 

@@ -1,6 +1,6 @@
 """This module runs a worker's part in a demo: a configuration replica, a pair member or a replica host.
 
-:class:`GuestRole` executes the demo's commands and queries. The module ``demo_guests`` delivers them through
+:class:`RemoteRole` executes the demo's commands and queries. The module ``invitations`` delivers them through
 ZooKeeper. The event log is kept for the demo's checker. It is stored outside the actor, so it survives an
 injected crash.
 """
@@ -36,7 +36,7 @@ _MAX_TRACE_EVENTS = 20_000
 _TRACE_AT_ONCE = 500_000
 
 
-class GuestRole:
+class RemoteRole:
     """A worker's part in one demo run, from the "start" command until the worker leaves the run.
 
     Args:

@@ -10,13 +10,15 @@ from difflib import SequenceMatcher
 from app.viewer.replay.storyboard import Step
 
 
-def align(naive: Sequence[Step], full: Sequence[Step]) -> list[tuple[int, int]]:
+def align(naive: Sequence[Step], correct: Sequence[Step]) -> list[tuple[int, int]]:
     """Return pairs of a naive step and a full step, in which each advances by at most one at a time."""
-    first, second = ([number for number, step in enumerate(steps) if step.anchor] for steps in (naive, full))
+    first, second = (
+        [number for number, step in enumerate(steps) if step.anchor] for steps in (naive, correct)
+    )
     matcher = SequenceMatcher(
         None,
         [naive[number].anchor for number in first],
-        [full[number].anchor for number in second],
+        [correct[number].anchor for number in second],
         autojunk=False,
     )
     meetings = [
@@ -25,13 +27,16 @@ def align(naive: Sequence[Step], full: Sequence[Step]) -> list[tuple[int, int]]:
         for offset in range(block.size)
     ]
     pairs = [(0, 0)]
-    for naive_goal, full_goal in [*meetings, (len(naive) - 1, len(full) - 1)]:
-        while pairs[-1] != (naive_goal, full_goal):
-            naive_step, full_step = pairs[-1]
-            if naive_step >= naive_goal - 1 and full_step >= full_goal - 1:
-                pairs.append((naive_goal, full_goal))
+    for naive_goal, correct_goal in [*meetings, (len(naive) - 1, len(correct) - 1)]:
+        while pairs[-1] != (naive_goal, correct_goal):
+            naive_step, correct_step = pairs[-1]
+            if naive_step >= naive_goal - 1 and correct_step >= correct_goal - 1:
+                pairs.append((naive_goal, correct_goal))
             else:
                 pairs.append(
-                    (naive_step + (naive_step < naive_goal - 1), full_step + (full_step < full_goal - 1))
+                    (
+                        naive_step + (naive_step < naive_goal - 1),
+                        correct_step + (correct_step < correct_goal - 1),
+                    )
                 )
     return pairs

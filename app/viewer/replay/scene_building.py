@@ -79,20 +79,20 @@ def replay_data(trace: Trace | str, scenes: Collection[str | int] | None = None)
 
 
 def comparison_data(
-    naive: Trace | str, full: Trace | str, labels: tuple[str, str] = ("Naive version", "Correct version")
+    naive: Trace | str, correct: Trace | str, labels: tuple[str, str] = ("Naive version", "Correct version")
 ) -> Data:
     """Return the data of a replay that shows the last act of one run above the last act of another.
 
     Args:
         naive: The trace to show above, such as an exercise with its patch.
-        full: The trace to show below, such as the same exercise without the patch.
+        correct: The trace to show below, such as the same exercise without the patch.
         labels: The headings of the two runs.
 
     Raises:
         TraceError: A text is not a valid trace.
         LookupError: Nothing happens in one of the traces.
     """
-    traces = [_parsed(naive), _parsed(full)]
+    traces = [_parsed(naive), _parsed(correct)]
     scenes = [list(tell_scenes(trace))[-1] for trace in traces]
     for scene, variant in zip(scenes, ("naive", "full"), strict=True):
         scene.act.key = scene.act.variant = variant
@@ -218,9 +218,9 @@ def _replay(title: str, scenes: Sequence[Scene], traces: Sequence[Trace]) -> Dat
     sources: dict[tuple[str, int, str, str], int] = {}
     ids = _ids(scenes)
     packed = {scene: _scene_data(scene, ids[scene], sources) for scene in scenes}
-    for naive, full in _pairs(scenes):
-        packed[naive]["partner"], packed[full]["partner"] = ids[full], ids[naive]
-        packed[naive]["alignment"] = [list(pair) for pair in align(naive.board.steps, full.board.steps)]
+    for naive, correct in _pairs(scenes):
+        packed[naive]["partner"], packed[correct]["partner"] = ids[correct], ids[naive]
+        packed[naive]["alignment"] = [list(pair) for pair in align(naive.board.steps, correct.board.steps)]
     return {
         "format": FORMAT,
         "title": visible(title),
@@ -246,10 +246,10 @@ def _ids(scenes: Sequence[Scene]) -> dict[Scene, str]:
 
 def _pairs(scenes: Sequence[Scene]) -> Iterator[tuple[Scene, Scene]]:
     """Pair the first naive scene with the first full scene, and later ones if they have the same faults."""
-    naive, full = (
+    naive, correct = (
         [scene for scene in scenes if scene.act.variant == variant] for variant in ("naive", "full")
     )
-    for index, pair in enumerate(zip(naive, full, strict=False)):
+    for index, pair in enumerate(zip(naive, correct, strict=False)):
         first, second = (
             [step.anchor for step in scene.board.steps if step.kind == "fault"] for scene in pair
         )

@@ -93,7 +93,7 @@ _ATTACKS = {
 }
 
 _CLIENTS = {"writer 1": ("A", "writes blue"), "writer 2": ("B", "writes orange"), "reader": ("C", "reads")}
-_PAIR_MOVES = {
+_PRIMARY_BACKUP_MOVES = {
     "a publishes": ["P writes blue via zk"],
     "a commits": ["run P"],
     "a times out": ["time out P", "run P"],
@@ -126,7 +126,9 @@ def _from_the_model(name: str, file: Path) -> Iterator[Candidate]:
             # A client that is still busy refuses the operation, and a writer cannot use its value twice.
             moves += [f"{client} {operation}"] * (found[2] == "queries") + [f"{client} <-> {found[3]}"]
         else:
-            moves += next((known for start, known in _PAIR_MOVES.items() if step.startswith(start)), [])
+            moves += next(
+                (known for start, known in _PRIMARY_BACKUP_MOVES.items() if step.startswith(start)), []
+            )
     if steps:
         yield ("quorum clients=ABC", moves) if name == "quorum" else ("pair", [*moves, "run"])
 

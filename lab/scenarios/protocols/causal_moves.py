@@ -296,7 +296,7 @@ def _guarantees(options: Mapping[str, Any]) -> tuple[causal.Guarantee, ...]:
     """Return the session guarantees that the first line switches on."""
     if options["naive"]:
         return causal.NAIVE
-    known = {name.replace(" ", "-"): name for name in causal.FULL}
+    known = {name.replace(" ", "-"): name for name in causal.ALL_GUARANTEES}
     listed = (options["off"] or options["only"]).replace("_", "-")
     chosen = listed.split(",") if listed else []
     if unknown := [name for name in chosen if name not in known]:

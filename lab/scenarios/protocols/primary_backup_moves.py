@@ -23,7 +23,7 @@ from app.cluster.role_changes import Member
 from app.consistency.engine.disk import Disk
 from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Outcome
-from app.consistency.naive_protocols import NotesBackup, NotesPrimary
+from app.consistency.naive_protocols import NaiveBackup, NaivePrimary
 from app.consistency.primary_backup import ACK_TIMEOUT_S
 from app.harness.operation_recording import recorded_read, recorded_write
 from app.project.protocols import PROTOCOLS
@@ -35,7 +35,7 @@ _FOLDER = Path("/copies")
 _RECORD = re.compile(rf"{paths.JOBS}/(?P<value>[^/]+)(?:/(?P<part>backup_ack|outcome))?")
 
 
-class PairProtocol(Protocol):
+class PrimaryBackupProtocol(Protocol):
     """The primary P and the backup B. The correct version elects them, and further members can replace them.
 
     A value is also the id of its transaction.
@@ -74,15 +74,15 @@ class PairProtocol(Protocol):
     def _start_naive(self, name: str, place: int) -> None:
         self._roles.pop(name, None)
         if place == 0:
-            self._roles[name] = NotesPrimary(self.world.connect(), ack_timeout_s=ACK_TIMEOUT_S)
+            self._roles[name] = NaivePrimary(self.world.connect(), ack_timeout_s=ACK_TIMEOUT_S)
         else:
-            self._roles[name] = NotesBackup(self.world.connect(), name)
+            self._roles[name] = NaiveBackup(self.world.connect(), name)
             self._roles[name].start()
 
     def _primary(self, name: str) -> Any:
         """Return the process's primary, if it believes that it has that role."""
         role = self._roles.get(name)
-        return role if isinstance(role, NotesPrimary) else getattr(role, "primary", None)
+        return role if isinstance(role, NaivePrimary) else getattr(role, "primary", None)
 
     def operations(self, name: str) -> Iterable[str]:
         if self._primary(name) is None:
@@ -329,4 +329,4 @@ def _subject(message: Message) -> tuple[str, str]:
     return "", "epoch" if kinds == [("CheckVersion", paths.EPOCH)] else ""
 
 
-PROTOCOL = PairProtocol
+PROTOCOL = PrimaryBackupProtocol

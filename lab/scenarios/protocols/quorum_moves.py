@@ -21,7 +21,7 @@ from app.checker.verdict import Verdict
 from app.consistency import quorum
 from app.consistency.engine.replicas import ReplicaHost, Replicas
 from app.consistency.engine.versions import Versioned, decode
-from app.consistency.naive_protocols import NotesRegister
+from app.consistency.naive_protocols import NaiveRegister
 from app.errors import BadSettingError, Malformed
 from app.harness.register_client import RegisterClient
 from app.project.protocols import PROTOCOLS
@@ -111,7 +111,7 @@ class QuorumProtocol(Protocol):
         self._returned = ""  # the result of that read, once it has one
         self._is_read_after_write = False  # whether the latest write was complete when that read began
         self._register = _observed(
-            NotesRegister if world.options["naive"] else quorum.Register, self._requests
+            NaiveRegister if world.options["naive"] else quorum.Register, self._requests
         )
         for replica in self._replicas:
             world.add_process(replica, partial(self._start_host, replica), role="host", replica=int(replica))

@@ -154,7 +154,9 @@ class MovingClient:
         self._run, self._pods, self._name = run, pods, name
         self._choose = run.stage.random_for(name)
         # The protocol's own names for the two versions are tested too.
-        switches = {0: causal.NAIVE, len(RULES): causal.FULL}.get(len(run.guarantees), run.guarantees)
+        switches = {0: causal.NAIVE, len(RULES): causal.ALL_GUARANTEES}.get(
+            len(run.guarantees), run.guarantees
+        )
         self._recorded = RecordedClient(run.stage.recorder, name, switches, wait_s=run.wait_s)
         self._past: dict[str, frozenset[str]] = {"read": frozenset(), "write": frozenset()}
         self._written = 0

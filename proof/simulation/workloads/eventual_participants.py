@@ -115,7 +115,7 @@ class PublisherPod:
         """Stop publishing at once, even in the middle of a write."""
         self._thread.kill()
 
-    def insist(self) -> None:
+    def retry_until_acknowledged(self) -> None:
         """Publish its keys and chunk_size once more, retrying until acknowledged or out of time."""
         deadline = zk.Deadline(_RETRY_S)
         keys = sorted({*self._keys, "chunk_size"})

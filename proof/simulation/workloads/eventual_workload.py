@@ -98,7 +98,7 @@ def _settle(run_state: EventualRun, copies: list[ReplicaPod], publishers: list[P
     eventlet.sleep(_ARRIVES_S)  # by now every pod has noticed a lost connection
     until(lambda: all(pod.is_running for pod in pods), _RETURN_S, _POLL_S)
     if run_state.disturbed:
-        for thread in [eventlet.spawn(publisher.insist) for publisher in publishers]:
+        for thread in [eventlet.spawn(publisher.retry_until_acknowledged) for publisher in publishers]:
             thread.wait()
     eventlet.sleep(_ARRIVES_S)
     until(lambda: not any(_stale_replicas(run_state, copies)), _SETTLE_S, _POLL_S)

@@ -8,7 +8,7 @@ import eventlet
 
 from app.consistency.engine.replicas import ReplicaHost, Replicas
 from app.consistency.engine.versions import UNWRITTEN, decode
-from app.consistency.naive_protocols import NotesRegister
+from app.consistency.naive_protocols import NaiveRegister
 from app.consistency.quorum import Quorum, Register
 from app.harness.operation_recording import OPERATION_ERRORS, recorded_read, recorded_write
 from app.zookeeper import client as zk, paths
@@ -72,7 +72,7 @@ class QuorumParticipants:
 
     def notes(self, replicas=None):
         """Return a register that uses the naive version."""
-        return NotesRegister(replicas or self.replicas(), Quorum(), timeout_s=20.0)
+        return NaiveRegister(replicas or self.replicas(), Quorum(), timeout_s=20.0)
 
     # -- direct reads, which bypass the protocol ----------------------------------------------------------
 

@@ -80,7 +80,7 @@ def ask_and_reply(store, guarantees):
 
 
 def test_a_reply_is_held_back_until_its_question_arrives_even_across_a_restart(store, no_trouble):
-    reply = ask_and_reply(store, causal.FULL)
+    reply = ask_and_reply(store, causal.ALL_GUARANTEES)
     eventually(lambda: store[3].held_back == [reply])
     store.restart(3)
     eventually(lambda: store[3].held_back == [reply])

@@ -8,7 +8,17 @@ import pytest
 from app.checker.causal_checks import check_models, judge_causal, judge_causal_run, promised_models
 from app.checker.history import Recorder
 from app.consistency import causal
-from app.consistency.causal import FULL, REPLICAS, ZERO, Behind, Client, Message, Replica, State, Write
+from app.consistency.causal import (
+    ALL_GUARANTEES,
+    REPLICAS,
+    ZERO,
+    Behind,
+    Client,
+    Message,
+    Replica,
+    State,
+    Write,
+)
 from app.errors import BadSettingError
 from app.harness.causal_client import RecordedClient
 from app.zookeeper import client as zk
@@ -50,7 +60,7 @@ class PureReplica:
 class Run:
     """Three replicas and three recorded clients."""
 
-    def __init__(self, guarantees=FULL):
+    def __init__(self, guarantees=ALL_GUARANTEES):
         self.recorder = Recorder(clock=count(1).__next__)
         self.replicas = {index: PureReplica(index) for index in REPLICAS}
         self.clients = [RecordedClient(self.recorder, name, guarantees) for name in "ABC"]
@@ -106,20 +116,22 @@ def test_each_guarantee_makes_one_operation_require_one_vector(guarantee, for_re
     assert found == [for_read, for_write]
 
 
-@pytest.mark.parametrize("guarantees", [some for size in range(1, 5) for some in combinations(FULL, size)])
+@pytest.mark.parametrize(
+    "guarantees", [some for size in range(1, 5) for some in combinations(ALL_GUARANTEES, size)]
+)
 def test_the_guarantees_that_are_on_hold(guarantees):
     for seed in range(5):
         verdict = judge_causal(Run(guarantees).play(seed).recorder.history(), promised_models(guarantees))
         assert verdict.outcome == "held", (seed, verdict.sentence)
 
 
-@pytest.mark.parametrize("off", FULL)
+@pytest.mark.parametrize("off", ALL_GUARANTEES)
 def test_a_guarantee_that_is_off_is_violated_although_the_others_are_on(off):
-    histories = (Run(set(FULL) - {off}).play(seed).recorder.history() for seed in range(50))
+    histories = (Run(set(ALL_GUARANTEES) - {off}).play(seed).recorder.history() for seed in range(50))
     assert any(judge_causal(history, [off]).outcome == "violated" for history in histories)
 
 
-@pytest.mark.parametrize("guarantees", [FULL, causal.NAIVE])
+@pytest.mark.parametrize("guarantees", [ALL_GUARANTEES, causal.NAIVE])
 def test_the_replicas_converge_to_the_newest_write(guarantees):
     for seed in range(10):
         run = Run(guarantees).play(seed)

@@ -657,7 +657,7 @@ def test_replicas_converge_when_the_leader_is_killed_under_load(place, servers):
     eventlet.sleep(0.5)
     servers.restart(leader)
     workload.until_published()
-    servers.mend()
+    servers.heal_all()
     workload.assert_held()
     assert sum(operation.op == "write" for operation in workload.recorder.history().operations) == 121
 

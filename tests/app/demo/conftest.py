@@ -105,7 +105,7 @@ def laboratory_of_one():
 def single_server(laboratory_of_one):
     """Yield the single server. After the test it is restored and ``/demos`` is emptied."""
     yield laboratory_of_one
-    laboratory_of_one.servers.mend()
+    laboratory_of_one.servers.heal_all()
     with visit(laboratory_of_one.hosts) as client:
         for root in demo_root_znodes(laboratory_of_one.hosts):
             remove_tree(client, f"{paths.DEMOS}/{root}", zk.Deadline(20))

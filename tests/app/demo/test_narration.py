@@ -18,9 +18,9 @@ from app.demo.console_output import Story
 from app.demo.eventual_replicas import ConfigReplicas
 from app.demo.quorum_replicas import ReplicaSet
 from app.demo.tours import (
-    eventual_tour as easy_demo,
-    primary_backup_tour as medium_demo,
-    quorum_tour as hard_demo,
+    eventual_tour,
+    primary_backup_tour,
+    quorum_tour,
 )
 from app.demo.workload import summarize_outcomes
 from app.errors import InDoubt
@@ -155,7 +155,7 @@ def test_whether_a_write_is_complete_comes_from_its_acks(acks, warnings):
         return MagicMock(write=lambda value: [on_ack((1, ""), index) for index in acks])
 
     replicas.client = client
-    assert count_warnings(hard_demo.write_survives_two_crashes, replicas) == warnings
+    assert count_warnings(quorum_tour.write_survives_two_crashes, replicas) == warnings
 
 
 def test_the_verdict_counts_only_failures_that_an_operation_has_survived(hard):
@@ -202,24 +202,24 @@ def count_warnings(act, group):
 
 
 def test_a_wrongly_published_configuration_is_reported(monkeypatch):
-    monkeypatch.setattr(easy_demo, "overwrite", MagicMock())
-    monkeypatch.setattr(easy_demo, "publish", lambda client, change: Copy(7, change))
-    assert count_warnings(easy_demo.invalid_configurations_are_rejected, MagicMock()) == 1
+    monkeypatch.setattr(eventual_tour, "overwrite", MagicMock())
+    monkeypatch.setattr(eventual_tour, "publish", lambda client, change: Copy(7, change))
+    assert count_warnings(eventual_tour.invalid_configurations_are_rejected, MagicMock()) == 1
 
 
 @pytest.mark.parametrize(
     ("act", "payload_on_disk", "warnings"),
     [
-        (medium_demo.naive_backup_stores_a_refused_write, b"order-1", 1),
-        (medium_demo.recorded_abort_is_final, b"order-1", 1),
-        (medium_demo.repeated_request_is_stored_once, b"order-1", 1),
-        (medium_demo.backup_takes_over, b"order-1", 2),  # neither the read nor the write is fenced
-        (medium_demo.backup_takes_over, None, 3),  # the write is also lost
+        (primary_backup_tour.naive_backup_stores_a_refused_write, b"order-1", 1),
+        (primary_backup_tour.recorded_abort_is_final, b"order-1", 1),
+        (primary_backup_tour.repeated_request_is_stored_once, b"order-1", 1),
+        (primary_backup_tour.backup_takes_over, b"order-1", 2),  # neither the read nor the write is fenced
+        (primary_backup_tour.backup_takes_over, None, 3),  # the write is also lost
     ],
 )
 def test_a_primary_that_refuses_nothing_is_reported(act, payload_on_disk, warnings, monkeypatch):
-    monkeypatch.setattr(medium_demo, "NaivePair", MagicMock())
-    monkeypatch.setattr(medium_demo, "judge_payloads", MagicMock())
+    monkeypatch.setattr(primary_backup_tour, "NaivePair", MagicMock())
+    monkeypatch.setattr(primary_backup_tour, "judge_payloads", MagicMock())
     pair = MagicMock()
     pair.stage.write = lambda process, key, value, action: action()
     pair.ready.return_value = (MagicMock(), MagicMock())
@@ -231,9 +231,9 @@ def test_a_primary_that_refuses_nothing_is_reported(act, payload_on_disk, warnin
 @pytest.mark.parametrize(
     ("act", "warnings"),
     [
-        (hard_demo.write_without_a_quorum_is_refused, 2),  # the write succeeds, and a replica changes
-        (hard_demo.partial_write_is_in_doubt, 1),
-        (hard_demo.concurrent_writes_get_one_order, 1),
+        (quorum_tour.write_without_a_quorum_is_refused, 2),  # the write succeeds, and a replica changes
+        (quorum_tour.partial_write_is_in_doubt, 1),
+        (quorum_tour.concurrent_writes_get_one_order, 1),
     ],
 )
 def test_replicas_that_wrongly_accept_or_disagree_are_reported(act, warnings):

@@ -113,7 +113,7 @@ def test_each_load_survives_the_sigkill_of_the_leader(ensemble, servers):
         assert over == [], "these loads were over before the leader was killed"
         for run in playing:
             run.wait_for("during the workload")  # the remaining servers have carried the rest of the load
-        servers.mend()
+        servers.heal_all()
         assert all_held([run.finish() for run in playing])
 
 

@@ -129,4 +129,4 @@ def test_servers_are_restored_between_faults(stage, monkeypatch):
     stage.servers = MagicMock(status=lambda: [1, 2, 3])
     with stage.load("operations", at_most=0):
         assert stage.until(lambda: len(stage.servers.method_calls) > 5)
-    assert {name for name, *_ in stage.servers.method_calls[1::2]} == {"mend"}
+    assert {name for name, *_ in stage.servers.method_calls[1::2]} == {"heal_all"}

@@ -59,7 +59,7 @@ def test_the_check_and_the_get_of_a_replica_are_one_message(traced):
     get = next(request for request in find(trace, "request", op="get", via="host-2"))
     [check] = find(trace, "request", request=get["message"])
     assert check["parts"] == [{"op": "check", "path": "/hosts/2"}]
-    assert find(trace, "code", code=get["code"])[0]["function"] == "NotesRegister.write"
+    assert find(trace, "code", code=get["code"])[0]["function"] == "NaiveRegister.write"
 
 
 def assert_both_disks_save_for_the_users_write(trace, names):

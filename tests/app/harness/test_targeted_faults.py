@@ -100,8 +100,8 @@ def test_a_read_does_not_trigger_a_fault_that_waits_for_a_write():
 class ShortTimeoutInjectionPoints(InjectionPoints):
     """Injection points whose waits time out after a millisecond."""
 
-    def wait(self, moment, patience_s=0.001):
-        return super().wait(moment, patience_s)
+    def wait(self, moment, timeout_s=0.001):
+        return super().wait(moment, timeout_s)
 
 
 @pytest.fixture
@@ -127,7 +127,7 @@ def test_link_faults_are_injected_in_the_block_and_healed_after_it(echo, monkeyp
     turns = NemesisSchedule(1, time.monotonic())
     with (
         eventlet.Timeout(LONG_S),
-        links.harmed(Quorum(), random.Random(1), ShortTimeoutInjectionPoints(), turns),
+        links.with_faults(Quorum(), random.Random(1), ShortTimeoutInjectionPoints(), turns),
     ):
         while {fault.op for fault in recorder.history().faults} < {"cut link", "slow link", "heal link"}:
             eventlet.sleep(0.001)

@@ -65,7 +65,7 @@ def test_an_upload_survives_the_backup_that_dies_before_its_ack(cluster, picture
 
     with ThreadPoolExecutor(1) as client:
         with cluster.stopped(backup):  # it can't acknowledge
-            sending = client.submit(cluster.insist, data, str(uuid.uuid4()))
+            sending = client.submit(cluster.retry_until_acknowledged, data, str(uuid.uuid4()))
             time.sleep(0.5)
             cluster.kill(backup)
         cluster.heal()
@@ -149,9 +149,9 @@ def test_the_same_key_twice_is_one_job(cluster):
     data = as_file(noise(300, 300))
 
     key, first = cluster.stored_by_key(data, "twice.png")
-    again_at_once = cluster.insist(data, key, "twice.png")
+    again_at_once = cluster.retry_until_acknowledged(data, key, "twice.png")
     cluster.ended(first)
-    again_later = cluster.insist(data, key, "twice.png")
+    again_later = cluster.retry_until_acknowledged(data, key, "twice.png")
 
     assert first == again_at_once == again_later
     assert jobs_named(cluster, "twice.png") == [first]
@@ -163,7 +163,10 @@ def test_same_key_from_two_clients_at_once_is_one_job(cluster):
 
     for _ in range(TRIES):  # after an abort, both clients retry with a new key
         with ThreadPoolExecutor(2) as clients:
-            sent = [clients.submit(cluster.insist, data, key, "both.png") for key in [str(uuid.uuid4())] * 2]
+            sent = [
+                clients.submit(cluster.retry_until_acknowledged, data, key, "both.png")
+                for key in [str(uuid.uuid4())] * 2
+            ]
         if not any(map(is_aborted, sent)):
             break
 
@@ -194,7 +197,7 @@ def test_retry_with_the_same_key_is_one_job_across_a_failover(cluster):
     cluster.kill(cluster.who("master"))
     cluster.heal()
 
-    assert cluster.insist(data, key) == first
+    assert cluster.retry_until_acknowledged(data, key) == first
     assert cluster.ended(first)["state"] == "done"
 
 

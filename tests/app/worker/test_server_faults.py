@@ -48,7 +48,7 @@ def test_job_and_results_survive_a_rolling_restart_of_zookeeper(cluster, picture
     for server in (1, 2, 3):  # every session moves at least once, none expires
         servers.kill(server)
         servers.restart(server)
-        servers.mend()  # wait until it serves again, because sessions expire without a majority
+        servers.heal_all()  # wait until it serves again, because sessions expire without a majority
 
     assert has_correct_result(cluster, job_id, picture)
     assert max(node["epoch"] or 0 for node in nodes(cluster)) >= epoch

@@ -58,7 +58,7 @@ class UploadedPictures:
         """Assert that each result is correct, each job is listed, and a retried upload finds its job."""
         for job_id, picture in self.pictures.items():
             assert is_equalized(self.cluster.result(job_id), picture)
-            assert self.cluster.insist(as_file(picture), job_id) == job_id
+            assert self.cluster.retry_until_acknowledged(as_file(picture), job_id) == job_id
         assert {*self.pictures} <= {job["id"] for job in self.cluster.of_master("/jobs").json()}
 
 

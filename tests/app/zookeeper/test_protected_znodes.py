@@ -14,7 +14,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_digest_acl
 
 from app.cluster.election import owned_seats
 from app.consistency.engine.transactions import is_used, unfinished_ids
-from app.demo.worker_service.invitations import Guests
+from app.demo.worker_service.invitations import TourService
 from app.errors import Unreadable
 from app.mapreduce.master.recovery import _list_jobs
 from app.mapreduce.task_worker import TaskWorkers
@@ -113,7 +113,7 @@ def test_a_protected_plan_keeps_no_worker_from_another_job(client, protect):
 def test_a_protected_invitation_keeps_no_worker_from_another_tour(client, protect, place, tmp_path):
     protect(paths.run("theirs") + paths.cast("worker"))
     client.ensure_path(paths.run("ours") + paths.cast("worker"))
-    guests = Guests(client, "worker", place.hosts, tmp_path)
+    guests = TourService(client, "worker", place.hosts, tmp_path)
     guests._accept = Mock()
     guests._reconcile()
     guests._accept.assert_any_call("ours")

@@ -31,7 +31,7 @@ def test_the_expected_results_are_those_of_sets_of_writes():
 
 
 def test_the_expected_requirements_are_those_of_the_protocol():
-    choices = [chosen for size in range(5) for chosen in combinations(causal.FULL, size)]
+    choices = [chosen for size in range(5) for chosen in combinations(causal.ALL_GUARANTEES, size)]
     for arguments in product(("read", "write"), VECTORS[::5], VECTORS[::4], choices):
         assert REFERENCE["required"](*arguments) == causal.required(*arguments)
 

@@ -129,9 +129,9 @@ class Classroom(Client):
         until(lambda: sorted(self.roles().values()) == wanted, self.roles)
         until(lambda: len(self.znodes(paths.HOSTS)) == 5, lambda: self.znodes(paths.HOSTS))
 
-    def mend(self):
+    def heal_all(self):
         for pod in [*self.servers, *self.workers]:
-            pod.mend()
+            pod.heal_all()
         self.settle()
 
     def close(self):
@@ -169,5 +169,5 @@ def classroom_of_five(tmp_path_factory):
 @pytest.fixture
 def classroom(classroom_of_five):
     """Return the shared cluster after healing the faults of the previous test."""
-    classroom_of_five.mend()
+    classroom_of_five.heal_all()
     return classroom_of_five

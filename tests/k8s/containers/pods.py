@@ -201,7 +201,7 @@ class Pod:
     def cut(self):
         self._network.disconnect(self.container)
 
-    def mend(self):
+    def heal_all(self):
         """Resume, reconnect and restart the container, as far as necessary."""
         self.container.reload()
         if self.container.status == "running":

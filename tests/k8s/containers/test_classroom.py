@@ -26,7 +26,7 @@ IDLE_MB, ALL_MB = 120, 2000
 @pytest.fixture(scope="module")
 def played(classroom_of_five):
     """Run the tours at the same time in three pods. Yield each (status, output)."""
-    classroom_of_five.mend()
+    classroom_of_five.heal_all()
 
     def play(number):
         return classroom_of_five.workers[number].run("python3", "-m", "app.demo", TOURS[number])

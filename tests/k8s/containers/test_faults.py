@@ -42,7 +42,7 @@ def test_acknowledged_upload_survives_a_network_partition(classroom, what):
 
     victim.cut()
     time.sleep(BEYOND_A_SESSION_S)
-    victim.mend()
+    victim.heal_all()
 
     assert is_equalized(classroom.result(job_id), picture)
     classroom.settle()
@@ -54,7 +54,7 @@ def test_master_paused_past_its_session_timeout_changes_nothing(classroom):
 
     paused.pause()
     successor = classroom.who("master")
-    paused.mend()
+    paused.heal_all()
 
     assert successor is not paused
     assert is_equalized(classroom.result(job_id), picture)
@@ -101,7 +101,7 @@ def uploads(classroom):
             key, picture = f"rolling-{uuid.uuid4()}", noise(400, 600)
             acknowledged.append(key)  # removed again if it is aborted
             try:
-                assert classroom.insist(as_file(picture), key) == job_id_for(key)
+                assert classroom.retry_until_acknowledged(as_file(picture), key) == job_id_for(key)
             except AbortedError:
                 aborted.append(acknowledged.pop())
             else:

@@ -163,7 +163,7 @@ def test_servers_that_are_stopped_or_killed_keep_their_data(ensemble):
     second.stop()
     third.kill()
     assert modes(ensemble) == [None, None, None]
-    ensemble.mend()
+    ensemble.heal_all()
     with client_of(ensemble.hosts) as client:
         assert client.get(path)[0] == b"still here"
 
@@ -173,7 +173,7 @@ def test_mend_heals_all_faults_at_once(ensemble):
     first.partition()
     second.kill()
     third.pause()
-    ensemble.mend()
+    ensemble.heal_all()
     wait_for_modes(ensemble, "follower", "follower", "leader")
 
 
@@ -203,7 +203,7 @@ def test_faults_can_be_injected_through_the_control_socket(ensemble, socket_path
         servers.restart(leader)
         servers.kill(leader)
         assert servers.status()[leader - 1].mode is None
-        servers.mend()
+        servers.heal_all()
         until(lambda: all(status.mode and status.pid for status in servers.status()), servers.status)
         assert servers.log(leader).strip(), "it has lost and found its peers"
         with pytest.raises(ServerControlError, match=r"server 9\b.* 1 to 3"):

@@ -34,7 +34,7 @@ def test_ctrl_c_restores_the_servers():
     servers = Mock(status=lambda: [follower], kill=Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt):
         runner._inject_server_faults(servers, None, 1, -1000.0, Recorder())
-    assert servers.mock_calls[-1] == call.mend()
+    assert servers.mock_calls[-1] == call.heal_all()
 
 
 def test_a_write_that_appears_late_restarts_the_quiet_period():

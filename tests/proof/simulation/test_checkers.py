@@ -67,7 +67,7 @@ def test_finished_jobs_leave_nothing_and_an_undecided_job_is_reported(store):
 def test_ack_of_an_unpublished_payload_and_early_deletion_are_violations():
     ensemble = SimpleNamespace(listeners=[], nodes={paths.JOBS: SimpleNamespace(children=range(KEEP_LAST))})
     stage = SimpleNamespace(ensemble=ensemble, moments=None)
-    log = pair_audit.PairLogChecker(stage, SimpleNamespace(names=["node-1"], had=lambda *_: True))
+    log = pair_audit.PrimaryBackupLogChecker(stage, SimpleNamespace(names=["node-1"], had=lambda *_: True))
     notify_change(log, paths.job("a"), b"payload")
     notify_change(log, paths.backup_ack("a"), ack_of(b"payload"))
     notify_change(log, paths.outcome("old"), None)

@@ -11,9 +11,9 @@ from kazoo.exceptions import ConnectionLoss
 from app.cluster.role_changes import Member
 from app.consistency.engine.fencing import Epoch
 from app.demo.worker_service import invitations, remote_role
-from app.demo.worker_service.invitations import Guest, Guests
+from app.demo.worker_service.invitations import Participation, TourService
 from app.demo.worker_service.messages import LogEntry, Reply, Report, Request, RoleAssignment
-from app.demo.worker_service.remote_role import LOG_BATCH_SIZE, GuestRole
+from app.demo.worker_service.remote_role import LOG_BATCH_SIZE, RemoteRole
 from app.errors import InDoubt, Refused, Unreachable
 from app.zookeeper import client as zk, paths
 from tests.conftest import eventually
@@ -40,11 +40,13 @@ class Mailbox:
         self.answer = Mock(return_value=Reply())
         monkeypatch.setattr(invitations, "OWNERLESS_S", NEVER_S)  # its recheck would hide a missed wake-up
         role = Mock(answer=self.answer, log=[], state=dict)
-        monkeypatch.setattr(invitations, "GuestRole", Mock(return_value=role))
+        monkeypatch.setattr(invitations, "RemoteRole", Mock(return_value=role))
         report = ROOT + paths.guest_report("worker")
         for path in (MAILBOX, ROOT + paths.OWNER, report.rpartition("/")[0]):
             self.client.ensure_path(path)
-        self.guest = place.started(Guest(self.guest_client, "worker", "a-run", place.hosts, folder, Mock()))
+        self.guest = place.started(
+            Participation(self.guest_client, "worker", "a-run", place.hosts, folder, Mock())
+        )
         eventually(lambda: self.client.exists(report))
         self.report = Report.from_bytes(self.client.get(report)[0])
 
@@ -158,7 +160,7 @@ def actor(monkeypatch):
 
 @pytest.fixture
 def role(ensemble, tmp_path):
-    return GuestRole("worker", ensemble.hosts, ROOT, tmp_path, Mock())
+    return RemoteRole("worker", ensemble.hosts, ROOT, tmp_path, Mock())
 
 
 def test_a_start_command_that_is_repeated_meanwhile_opens_no_second_session(role, actor):
@@ -214,8 +216,8 @@ def test_a_report_that_exceeds_a_znode_is_refused_before_it_is_sent(mailbox):
 
 
 def test_a_shutdown_does_not_wait_for_a_guest_that_hangs(client, place, tmp_path):
-    guests = Guests(client, "worker", place.hosts, tmp_path)
-    guests._guests["a-run"] = Mock(stop=Event().wait)
+    guests = TourService(client, "worker", place.hosts, tmp_path)
+    guests._runs["a-run"] = Mock(stop=Event().wait)
     stopping = eventlet.spawn(guests.stop)
     eventually(lambda: stopping.dead)
 

@@ -22,7 +22,7 @@ from app.consistency.eventual import INITIAL, publish
 from app.demo.pod_client import ParticipatingPods
 from app.demo.remote_participants import RemoteActor
 from app.demo.worker_service import invitations as module
-from app.demo.worker_service.invitations import Guests
+from app.demo.worker_service.invitations import TourService
 from app.demo.worker_service.messages import Request, RoleAssignment
 from app.errors import BadSettingError, InDoubt, Malformed, NoBackup, Refused
 from app.harness.run_root import RunRoot
@@ -44,7 +44,7 @@ class HostWorker:
     folder: Path
     name: str
     client: Any
-    guests: Guests
+    guests: TourService
 
     @contextmanager
     def run(self, *, prepared=True):
@@ -105,7 +105,7 @@ def worker(ensemble, place, tmp_path):
     """Yield a worker that accepts invitations from demo runs."""
     name = f"inn-{place.chroot[-8:]}"
     with visit(ensemble.hosts) as client:
-        guests = Guests(client, name, ensemble.hosts, tmp_path / "guests")
+        guests = TourService(client, name, ensemble.hosts, tmp_path / "guests")
         guests.start()
         yield HostWorker(ensemble.hosts, tmp_path / "guests", name, client, guests)
         guests.stop()
@@ -131,7 +131,7 @@ def test_invited_worker_hosts_a_config_replica_and_reports_in_order(worker, demo
     assert seen == sorted(set(seen))
     assert pod.roles[0].copy.value == {"chunk_size": 59}
     pod.close()
-    eventually(lambda: worker.disks() == [] and not worker.guests._guests, what="it has left")
+    eventually(lambda: worker.disks() == [] and not worker.guests._runs, what="it has left")
 
 
 def test_demo_fetches_the_log_entries_that_it_missed(worker, demo, monkeypatch):
@@ -141,7 +141,7 @@ def test_demo_fetches_the_log_entries_that_it_missed(worker, demo, monkeypatch):
     for size in range(1, 41):
         publish(demo.client, {"chunk_size": size})
     eventually(lambda: seen and seen[-1] == 40)
-    (guest,) = worker.guests._guests.values()
+    (guest,) = worker.guests._runs.values()
     assert seen == [entry.value["chunk_size"] for entry in guest._role.log if entry.value]
 
 
@@ -202,7 +202,7 @@ def test_a_guest_ends_when_the_runs_root_is_gone(worker):
     with worker.run() as demo:
         demo.pod(CONFIG)
         assert ports() > 0
-    eventually(lambda: not worker.guests._guests and ports() == 0, what="no guest, no link")
+    eventually(lambda: not worker.guests._runs and ports() == 0, what="no guest, no link")
     eventually(lambda: worker.disks() == [], what="no disk")
 
 
@@ -212,20 +212,20 @@ def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(worker, demo, mo
     assert worker.disks() == [demo.run.id]
     demo.run._heartbeat_thread.kill()  # the demo is dead
     zk.wait(demo.own.delete_async(demo.run.chroot + paths.OWNER), zk.Deadline(STEP_S))
-    eventually(lambda: not worker.guests._guests and worker.disks() == [], what="it has left")
+    eventually(lambda: not worker.guests._runs and worker.disks() == [], what="it has left")
     eventually(lambda: not demo.here())
 
 
 def test_guest_stays_if_the_owner_returns_in_time(worker, demo, monkeypatch):
     monkeypatch.setattr(module, "OWNERLESS_S", 3600.0)
     pod = demo.pod(CONFIG)
-    (guest,) = worker.guests._guests.values()
+    (guest,) = worker.guests._runs.values()
     owner = demo.run.chroot + paths.OWNER
     zk.wait(demo.own.delete_async(owner), zk.Deadline(STEP_S))
     eventually(lambda: guest._ownerless_at, what="the guest has noticed")
     demo.run._hold()
     eventually(lambda: guest._ownerless_at is None, what="and that the owner is back")
-    assert list(worker.guests._guests.values()) == [guest]
+    assert list(worker.guests._runs.values()) == [guest]
     assert pod.connected
 
 
@@ -235,18 +235,18 @@ def test_run_without_an_invitation_leaves_no_watch_and_no_guest(worker):
         eventually(lambda: run.id in worker.guests._known, what="it was looked at")
         watched = [*worker.client._data_watchers, *worker.client._child_watchers]
         assert not [path for path in watched if run.id in path]
-        assert not worker.guests._guests
+        assert not worker.guests._runs
     eventually(lambda: run.id not in worker.guests._known, what="it is forgotten")
 
 
 def test_guest_over_the_limit_is_declined_with_a_reason(worker, monkeypatch):
-    monkeypatch.setattr(module, "MAX_GUESTS", 1)
+    monkeypatch.setattr(module, "MAX_RUNS", 1)
     with worker.run() as first:
         first.participating.open()  # before the second run exists, which might be accepted instead
         with worker.run(prepared=False) as second:
             with pytest.raises(BadSettingError, match="takes part in 1 demos"):
                 second.participating.open()
-            assert len(worker.guests._guests) == 1
+            assert len(worker.guests._runs) == 1
 
 
 def test_malformed_requests_get_an_error_and_the_guest_keeps_working(worker, demo):
@@ -274,7 +274,7 @@ def test_malformed_requests_get_an_error_and_the_guest_keeps_working(worker, dem
 
 def test_request_to_a_silent_pod_is_in_doubt(worker, demo):
     pod = demo.pod(CONFIG)
-    (guest,) = worker.guests._guests.values()
+    (guest,) = worker.guests._runs.values()
     guest._serving.stop()
     guest._reporting.stop()
     with pytest.raises(InDoubt, match="did not reply"):
@@ -294,7 +294,7 @@ def test_request_to_a_silent_pod_is_in_doubt(worker, demo):
 def test_restarted_worker_deletes_the_disks_of_finished_runs(worker):
     (worker.folder / "easy-of-old").mkdir(parents=True)
     (worker.folder / "easy-of-old" / "copy").write_bytes(b"left")
-    other = Guests(worker.client, worker.name, worker.hosts, worker.folder)
+    other = TourService(worker.client, worker.name, worker.hosts, worker.folder)
     other.start()
     try:
         eventually(lambda: worker.disks() == [], what="it is swept")
@@ -327,7 +327,7 @@ def new_port_counter():
 
 def test_the_demo_learns_of_an_unexpected_exception_in_the_worker(worker, demo):
     demo.pod(CONFIG)
-    (guest,) = worker.guests._guests.values()
+    (guest,) = worker.guests._runs.values()
     errors = UnexpectedErrors()
     with errors.watching():
         guest._errors.add(KeyError("size"))  # a real one would reach the demo directly, in this one process
