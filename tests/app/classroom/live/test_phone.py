@@ -21,7 +21,7 @@ def phone(tab, tab_of):
     assert not phone.errors
 
 
-def test_a_vote_is_forgotten_when_the_lesson_leaves_the_step_and_returns(tab, phone):
+def test_a_vote_still_counts_when_the_lesson_leaves_the_step_and_returns(tab, phone):
     question = phone.page.text_content("#ask")
     phone.press("#answers button:nth-child(3)")
     phone.says("#said", "C is counted")
@@ -29,7 +29,7 @@ def test_a_vote_is_forgotten_when_the_lesson_leaves_the_step_and_returns(tab, ph
         with tab.page.expect_response("**/lesson"):
             tab.press(button)
     phone.says("#ask", question)
-    phone.says("#said", "Choose one")
+    phone.says("#said", "C is counted")
 
 
 def test_a_vote_that_never_arrived_is_not_counted_after_a_reload(phone):

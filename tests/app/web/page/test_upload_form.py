@@ -62,7 +62,9 @@ def test_older_jobs_are_listed_page_by_page(tab, cluster):
             data={"job": "wordcount"},
             files={"image": (f"{number}.txt", b"a")},
         ).raise_for_status()
-    tab.says("#jobs tr:first-child", "10.txt", "done")
+        tab.says(
+            "#jobs tr:first-child", f"{number}.txt", "done"
+        )  # the list is in the order of the jobs' ends
     newest = cluster.http.get(f"{cluster.master_url()}/jobs").json()
     filler = [newest[-1] | {"id": f"older-{number}"} for number in range(MAX_LISTED)]
     tab.page.route("**/jobs", lambda route: route.fulfill(json=[*newest, *filler]))
