@@ -7,8 +7,8 @@ from tests.commands import ROOT
 from tests.docs.pages import prose
 from tests.released import LAST_RELEASE
 
-HEADINGS = re.findall(r"^## (.*)", prose("CHANGELOG.md"), re.M)
-RELEASED = HEADINGS[1:] if HEADINGS[0].endswith(" (unreleased)") else HEADINGS
+*HEADINGS, EARLIER = re.findall(r"^## (.*)", prose("CHANGELOG.md"), re.M)
+RELEASED = [text for text in HEADINGS if not text.endswith(" (unreleased)")]
 
 
 def test_every_release_has_a_version_and_a_date():
@@ -21,4 +21,4 @@ def test_the_newest_release_is_this_version():
 
 
 def test_the_recorded_release_is_the_one_before_the_first_section():
-    assert HEADINGS[1].split()[0] == LAST_RELEASE
+    assert [*HEADINGS, EARLIER][1].split()[0] == LAST_RELEASE
