@@ -11,7 +11,7 @@ from dataclasses import replace
 from itertools import islice, product
 from typing import Literal, TypeAlias
 
-from app.checker.check_all_models import GUARANTEES, Finding, Guarantee, _Checks
+from app.checker.check_all_models import GUARANTEES, Finding, Guarantee, HistoryChecks
 from app.checker.consistency_models import MODELS, STEP_BUDGET, recorded_versions
 from app.checker.history import INITIAL_WRITER, History, Operation, Value, writes
 from app.checker.imported_history import Times
@@ -214,7 +214,7 @@ def _findings(
     history: History, say: UntimedFormatter, is_at_rest: bool
 ) -> Iterator[tuple[TextbookModel, Finding]]:
     at_rest = {operation.key for operation in history.operations if is_at_rest or operation.version}
-    checks = _Checks(history, together=True, budget=STEP_BUDGET, say=say)
+    checks = HistoryChecks(history, together=True, budget=STEP_BUDGET, say=say)
     for model, finding in checks.findings(0, at_rest):
         if model == "linearizable":
             yield "strict", _strict_finding(history, finding, say)

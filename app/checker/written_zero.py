@@ -7,7 +7,7 @@ from operator import eq
 
 from app.checker.history import INITIAL_WRITER, History, HistoryError, successful_reads, writes
 from app.checker.imported_history import Recording
-from app.checker.initial_value import _how_to_declare, _is_zero, _with_initial_values
+from app.checker.initial_value import how_to_declare, is_zero, with_initial_values
 from app.checker.linearizability_search import LinearizationSearch, SearchLimitReached, ShouldGiveUp
 from app.checker.textbook_models import iter_textbook_findings
 from app.checker.verdict import Verdict
@@ -44,12 +44,12 @@ def _require_one_start(history: History, recording: Recording) -> None:
     reads = successful_reads(history.operations)
     # A variable whose first operation writes 0 has got its start from the author.
     started = {
-        key for key, (first, *_) in history.by_key().items() if first.op == "write" and _is_zero(first.value)
+        key for key, (first, *_) in history.by_key().items() if first.op == "write" and is_zero(first.value)
     }
     zeros = {
         read.key: read.value
         for read in reads
-        if _is_zero(read.value) and read.key not in {*declared, *started}
+        if is_zero(read.value) and read.key not in {*declared, *started}
     }
     declares_nil = recording.declares_initial_value and not declared
     if not zeros or declares_nil or any(read.value is None for read in reads):
@@ -64,7 +64,7 @@ def _require_one_start(history: History, recording: Recording) -> None:
         )
         return (finding.verdict for _, finding in findings)
 
-    other = _with_initial_values(history, declared | zeros, nil_is_initial=True)
+    other = with_initial_values(history, declared | zeros, nil_is_initial=True)
     sources = Counter((write.key, write.value) for write in writes(other.operations))
     choices = math.prod(sources[read.key, read.value] or 1 for read in successful_reads(other.operations))
     is_small = len(history.operations) <= _MAX_COMPARED_OPERATIONS and choices <= _MAX_COMPARED_CHOICES
@@ -79,14 +79,14 @@ def _require_one_start(history: History, recording: Recording) -> None:
 
 def _for_recorded_history(history: History, enough: ShouldGiveUp) -> tuple[str, ...]:
     reads = successful_reads(history.operations)
-    zero = next((read for read in reads if _is_zero(read.value)), None)
+    zero = next((read for read in reads if is_zero(read.value)), None)
     has_start = any(first.process == INITIAL_WRITER for first in history.operations)
     if zero is None or has_start or any(read.value is None for read in reads):
         return ()
-    started = _with_initial_values(history, dict.fromkeys(history.by_key(), zero.value))
+    started = with_initial_values(history, dict.fromkeys(history.by_key(), zero.value))
     try:
         if any(any(LinearizationSearch(own, enough).misfits()) for own in started.by_key().values()):
             return ()
     except SearchLimitReached:
         return ()
-    return (_how_to_declare(zero.key, zero.value, is_textbook=False),)
+    return (how_to_declare(zero.key, zero.value, is_textbook=False),)

@@ -13,7 +13,7 @@ from browser.build.levels import write_levels
 from browser.build.offline import write_manifest
 from browser.build.output_folder import try_build
 from browser.build.pages import DATA, write_assets, write_data, write_html
-from browser.build.site import INTO, _write_python, install_node_packages
+from browser.build.site import INTO, install_node_packages, write_python_archives
 from browser.build.steps import STEPS_FILE, write_recordings
 
 _PARTS = ("python", "data", "recordings", "docs")
@@ -25,7 +25,7 @@ def _rebuild(parts: list[str]) -> None:
     write_levels(INTO)  # first, because it reports most mistakes in the course's files
     install_node_packages()
     if "python" in parts or not (folder / "packs.json").is_file():
-        _write_python(INTO)
+        write_python_archives(INTO)
     if "data" in parts or not all((folder / f"{name}.json").is_file() for name in DATA):
         write_data(INTO)
     if "recordings" in parts or not (INTO / STEPS_FILE).is_file():

@@ -93,7 +93,7 @@ def install_node_packages() -> None:
             )
 
 
-def _write_python(into: Path) -> None:
+def write_python_archives(into: Path) -> None:
     """Write Python's archives. The libraries are compiled only if one of their inputs has changed."""
     inputs = [*_NODE_INPUTS, *_LIBRARY_INPUTS, *sorted(SHIMS.glob("*.py"))]
     with cached(CACHE / "work", inputs, metadata.version("markupsafe")) as is_current:
@@ -105,7 +105,7 @@ def build(into: Path) -> None:
     (into / "tab").mkdir()
     install_node_packages()
     with ThreadPoolExecutor() as pool:  # a thread suffices, because pip and Node.js do most of this work
-        python = pool.submit(_write_python, into)
+        python = pool.submit(write_python_archives, into)
         write_pages(into)
         python.result()
     licences(into)

@@ -21,11 +21,11 @@ from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.console import LABELS, report
 from homework.grading.grader import FunctionRuns, portability_warnings, results_after_each_step
 from homework.grading.isolated_run import (
-    _working_folder,
     demo_file,
     demo_outcome,
     load_assignment,
     replace_reference,
+    working_folder,
 )
 from homework.grading.result import FunctionResult, Result, StepName
 from homework.grading.rubric import Run
@@ -130,7 +130,7 @@ def _in_working_folder() -> Iterator[None]:
     """Keep the submission's files apart from ours, as ``run_isolated`` does for a child."""
     sys.path[:] = [str(Path(entry).absolute()) for entry in sys.path]  # "" would follow the current directory
     os.environ[IGNORE_CWD] = "1"
-    with _working_folder(TOP) as folder, chdir(folder):
+    with working_folder(TOP) as folder, chdir(folder):
         yield
 
 

@@ -34,22 +34,22 @@ _ONE_LARGER_ENTRY = (
 _NO_RESULT = "{} returned None, but it must return True or False. Does every path end with a return?"
 
 
-def _includes(have: Sequence[int], need: Sequence[int]) -> bool:
+def includes(have: Sequence[int], need: Sequence[int]) -> bool:
     # A submission may call this function as its own covers, with a part of a vector.
     return all(mine >= theirs for mine, theirs in zip(have, need, strict=False))
 
 
-def _union(one: Sequence[int], other: Sequence[int]) -> _Vector:
+def union(one: Sequence[int], other: Sequence[int]) -> _Vector:
     return tuple(map(max, one, other))
 
 
-def _requirement(
+def requirement(
     operation: str, read_vector: _Vector, write_vector: _Vector, guarantees: Collection[str]
 ) -> _Vector:
     vectors = {"read": read_vector, "write": write_vector}
     rules = [_GUARANTEES[name] for name in guarantees]
     needed = [vectors[used] for restricted, used, _ in rules if restricted == operation]
-    return reduce(_union, needed, _ZERO)
+    return reduce(union, needed, _ZERO)
 
 
 def _is_due(applied: _Vector, vector: _Vector, origin: int) -> bool:
@@ -126,7 +126,7 @@ _COVERS = (
 def _covers(submission: ModuleType) -> Iterator[str]:
     generated = ((have, need, "") for have, need in _pairs_for(submission, submission.covers))
     for have, need, hint in chain(_COVERS, generated):
-        got, expected = submission.covers(have, need), _includes(have, need)
+        got, expected = submission.covers(have, need), includes(have, need)
         if bool(got) != expected:
             problem = (
                 f"A replica with {have} has every write in {need}, but the client would have to wait."
@@ -152,14 +152,14 @@ _MERGE = (
 
 def _merge(submission: ModuleType) -> Iterator[str]:
     for one, other in chain(_MERGE, _pairs_for(submission, submission.merge)):
-        got, expected, call = submission.merge(one, other), _union(one, other), f"merge({one}, {other})"
+        got, expected, call = submission.merge(one, other), union(one, other), f"merge({one}, {other})"
         if not _is_vector(got):
             yield _not_a_vector(call, expected, got)
         elif tuple(got) != expected:
             message = (
                 f"The result includes {_first_lacking(expected, got)}, which is in neither vector. A client "
                 "would wait for a write that may never exist."
-                if _includes(got, expected)
+                if includes(got, expected)
                 else f"The result lacks {_first_lacking(got, expected)}, which one of the vectors has. A "
                 "client would forget that write. Choose each entry separately."
             )
@@ -176,26 +176,26 @@ def _required(submission: ModuleType) -> Iterator[str]:
     needless, requires_everything = [], True
     for (read, written), chosen, operation in product(_SESSIONS, choices, ("read", "write")):
         got = submission.required(operation, read, written, chosen)
-        expected, everything = _requirement(operation, read, written, chosen), _union(read, written)
+        expected, everything = requirement(operation, read, written, chosen), union(read, written)
         call = f"required({operation!r}, {read}, {written}, {chosen})"
         mistake = partial(Mistake, call=call, expected=repr(expected), got=repr(got))
         if not _is_vector(got):
             yield _not_a_vector(call, expected, got)
             return
         for name in chosen:
-            if not _includes(got, _requirement(operation, read, written, [name])):
+            if not includes(got, requirement(operation, read, written, [name])):
                 _, used, consequence = _GUARANTEES[name]
                 others = " Several guarantees can be on together." * (len(chosen) > 1)
                 yield mistake(
                     f'"{name}" is on, but the {operation} does not require all writes in the client\'s '
                     f"{used} vector. {consequence}.{others}"
                 )
-        if not _includes(everything, got):
+        if not includes(everything, got):
             yield mistake(
                 f"The {operation} requires {_first_lacking(everything, got)}, which the client has neither "
                 "read nor made. That write may never exist."
             )
-        elif not _includes(expected, got):
+        elif not includes(expected, got):
             message = (
                 f"The {operation} requires {_first_lacking(expected, got)}, although no guarantee that is on "
                 "needs it. That is safe, but the client may wait without a reason."
@@ -211,7 +211,7 @@ def _required(submission: ModuleType) -> Iterator[str]:
             "skips the decision",
             call=f"required('read', {read}, {written}, ('monotonic reads',))",
             expected=repr(read),
-            got=repr(_union(read, written)),
+            got=repr(union(read, written)),
         )
     yield from needless[:1]
     yield from _edge_requirements(submission)
@@ -228,8 +228,8 @@ def _edge_requirements(submission: ModuleType) -> Iterator[str]:
         read, written = (entry + 1, entry, 0), (entry, entry + 1, 0)
         for guarantees in (chosen, *((name,) for name in chosen)):
             got = submission.required(operation, read, written, guarantees)
-            expected = _requirement(operation, read, written, guarantees)
-            if not (_is_vector(got) and _includes(got, expected)):
+            expected = requirement(operation, read, written, guarantees)
+            if not (_is_vector(got) and includes(got, expected)):
                 yield Mistake(
                     f"The {operation} does not require all writes that the guarantees need. Compare texts "
                     "with ==, and entries as integers.",
@@ -290,6 +290,6 @@ def _can_apply(submission: ModuleType) -> Iterator[str]:
 
 
 FUNCTIONS = (_covers, _merge, _required, _can_apply)
-REFERENCE = {"covers": _includes, "merge": _union, "required": _requirement, "can_apply": _is_due}
+REFERENCE = {"covers": includes, "merge": union, "required": requirement, "can_apply": _is_due}
 # A few seeds are enough, because the generated inputs find rare mistakes sooner.
 ASSIGNMENT = Assignment(CAUSAL.source, tuple(REFERENCE), CAUSAL.name, CAUSAL.demo, seeds=4)

@@ -6,7 +6,7 @@ A submission may return a list, or NumPy's integers, but the protocol stores tup
 from collections.abc import Collection
 
 from homework import causal as answer
-from homework.grading.causal_cases import _includes, _requirement, _union
+from homework.grading.causal_cases import includes, requirement, union
 
 covers = answer.covers
 can_apply = answer.can_apply
@@ -26,6 +26,6 @@ def required(
     it reports every wait that the guarantees do not need.
     """
     result = tuple(map(int, answer.required(operation, read_vector, write_vector, tuple(guarantees))))
-    needed = _requirement(operation, read_vector, write_vector, guarantees)
-    is_safe = _includes(result, needed) and _includes(_union(read_vector, write_vector), result)
+    needed = requirement(operation, read_vector, write_vector, guarantees)
+    is_safe = includes(result, needed) and includes(union(read_vector, write_vector), result)
     return needed if is_safe and len(result) == len(needed) else result

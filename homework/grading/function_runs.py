@@ -7,7 +7,7 @@ from pathlib import Path
 from homework.grading.case_runner import function_names
 from homework.grading.isolated_run import load_assignment, replace_reference
 from homework.grading.result import FunctionResult
-from homework.grading.rubric import MAY_GIVE_MORE, Run, _remaining
+from homework.grading.rubric import MAY_GIVE_MORE, Run, remaining_functions
 from homework.grading.submission import has_reference, reference_functions
 
 
@@ -52,7 +52,7 @@ class FunctionRuns:
 
     def remaining(self) -> list[str]:
         """Return the names of the functions that the next run uses."""
-        return _remaining(self.functions, self._excluding)
+        return remaining_functions(self.functions, self._excluding)
 
     def exclude(self, run: Run) -> None:
         """Leave the functions that failed this run out of all further runs."""

@@ -57,7 +57,7 @@ class Run:
     functions: tuple[str, ...] = ()
 
 
-def _remaining(functions: Sequence[FunctionResult], runs: Sequence[Run]) -> list[str]:
+def remaining_functions(functions: Sequence[FunctionResult], runs: Sequence[Run]) -> list[str]:
     """Return the names of the functions that are safe in the test cases, and failed none of the runs."""
     return [
         function.name
@@ -68,7 +68,7 @@ def _remaining(functions: Sequence[FunctionResult], runs: Sequence[Run]) -> list
 
 def _replaced(functions: Sequence[FunctionResult], runs: Sequence[Run], index: int) -> tuple[str, ...]:
     """Return the names of the functions in whose place the reference ran in the run with this index."""
-    taking_part = _remaining(functions, runs[:index]) if index < len(runs) else []
+    taking_part = remaining_functions(functions, runs[:index]) if index < len(runs) else []
     return tuple(function.name for function in functions if taking_part and function.name not in taking_part)
 
 
@@ -123,13 +123,13 @@ def scored(
         steps=steps,
         functions=tuple(rows),
         counterexample=next(violations, None),
-        is_final=len(runs) >= step_count - 1 or not _remaining(functions, runs),
+        is_final=len(runs) >= step_count - 1 or not remaining_functions(functions, runs),
     )
 
 
 def without_reference(result: Result) -> Result:
     """End the grading after the test cases if a function is unsafe, because nothing can replace it."""
-    if result.load_error or len(_remaining(result.functions, ())) == len(result.functions):
+    if result.load_error or len(remaining_functions(result.functions, ())) == len(result.functions):
         return result
     later = [step.model_copy(update={"message": WAITING}) for step in result.steps[1:]]
     return result.model_copy(update={"steps": (result.steps[0], *later), "is_final": True})
@@ -143,7 +143,9 @@ def _credits(function: FunctionResult, runs: Sequence[Run], weights: Weights) ->
         # mistake. It never earns more than a function whose mistake only the simulation finds.
         return [min(credit, Fraction(weights.steps[0], sum(weights.steps)))] * 3
     later = credit if function.status == "skips the decision" else Fraction(1)
-    has_passed = [len(runs) >= count and bool(_remaining([function], runs[:count])) for count in (1, 2)]
+    has_passed = [
+        len(runs) >= count and bool(remaining_functions([function], runs[:count])) for count in (1, 2)
+    ]
     is_violated = any(run.is_violation and _blames(run, function) for run in runs)
     return [credit, *(later * (passed and not is_violated) for passed in has_passed)]
 
@@ -167,7 +169,7 @@ def _run_outcome(
     functions: Sequence[FunctionResult], runs: Sequence[Run], index: int
 ) -> tuple[StepStatus, str]:
     """Return the status of the simulation (index 0) or the demo (1), and explain its points."""
-    taking_part = _remaining(functions, runs[:index])
+    taking_part = remaining_functions(functions, runs[:index])
     notes = []
     if not taking_part:
         notes.append("No function passed the earlier steps.")

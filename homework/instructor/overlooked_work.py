@@ -8,7 +8,7 @@ from functools import cache
 from pathlib import Path
 
 from homework.grading.case_runner import function_names
-from homework.instructor.starter_files import _MAX_BYTES, is_any_starter, is_untouched, may_be_solution
+from homework.instructor.starter_files import MAX_BYTES, is_any_starter, is_untouched, may_be_solution
 
 # With one of these, a file can provide a function without naming it.
 _UNLISTED_NAMES = re.compile(rb"import\s*\*|globals\(|__getattr__")
@@ -16,7 +16,7 @@ _UNLISTED_NAMES = re.compile(rb"import\s*\*|globals\(|__getattr__")
 
 def can_earn_points(assignment: str, file: Path) -> bool:
     """Return whether a file has more than the starter file, and may provide a function of the assignment."""
-    if file.stat().st_size > _MAX_BYTES:
+    if file.stat().st_size > MAX_BYTES:
         return True
     source = file.read_bytes()
     if is_untouched(assignment, file) or not _is_plain_python(file):
@@ -53,7 +53,7 @@ def files_with_work(assignment: str, files: Mapping[Path, object]) -> list[Path]
 
 
 def _has_work(assignment: str, file: Path) -> bool:
-    if file.stat().st_size > _MAX_BYTES:
+    if file.stat().st_size > MAX_BYTES:
         return False
     source = file.read_bytes().replace(b"\0", b"").decode("latin-1")  # without its zeros, UTF-16 is ASCII
     defined = re.findall(r"(?:def|class) +(\w+)", source)

@@ -12,7 +12,7 @@ from homework.grading.find_solution import COPY_SUFFIX, find_solutions
 from homework.grading.isolated_run import ASSIGNMENTS, load_assignment, starter_file
 from lab.project_files import listed, module_files
 
-_MAX_BYTES = 1 << 17
+MAX_BYTES = 1 << 17
 _DEFINITION = re.compile(rb"^(?:def|class) +(\w+)", re.MULTILINE)
 # A helper file for any assignment may define these names, so they do not show which assignment a file solves.
 _COMMON_NAMES = frozenset({b"merge", b"required"})
@@ -27,7 +27,7 @@ def is_untouched(assignment: str, file: Path) -> bool:
     Comments, docstrings, imports of the standard library and the signatures of unwritten functions do not
     count, because they differ between releases.
     """
-    if file.stat().st_size > _MAX_BYTES:
+    if file.stat().st_size > MAX_BYTES:
         return False
     try:
         return _code(file.read_bytes()) <= _starter_code(assignment)
@@ -51,7 +51,7 @@ def other_solutions(assignment: str, files: Mapping[Path, Path]) -> list[Path]:
     return [
         path
         for path, file in files.items()
-        if path.name.lower().endswith((".py", ".py.txt")) and file.stat().st_size <= _MAX_BYTES
+        if path.name.lower().endswith((".py", ".py.txt")) and file.stat().st_size <= MAX_BYTES
         if asked & set(_DEFINITION.findall(file.read_bytes().removeprefix(b"\xef\xbb\xbf")))
         if set(find_solutions([path])) <= {assignment}
         if may_be_solution(path)
@@ -85,7 +85,7 @@ def other_versions(assignment: str, chosen: Path, files: Mapping[Path, Path]) ->
         chosen: The submitted path of the most likely solution.
         files: The readable files by their submitted paths, with their places on disk.
     """
-    if chosen not in files or files[chosen].stat().st_size > _MAX_BYTES:
+    if chosen not in files or files[chosen].stat().st_size > MAX_BYTES:
         return []
     source = files[chosen].read_bytes().removeprefix(b"\xef\xbb\xbf")
     imported = re.findall(r"\w+", b" ".join(_IMPORT.findall(source)).decode(errors="replace"))

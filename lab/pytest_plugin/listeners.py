@@ -17,11 +17,11 @@ from kazoo.protocol.states import KeeperState
 
 from lab.pytest_plugin.imitated import process_threads
 
-_MISTAKE = (
+WAIT_IN_LISTENER = (
     "a state listener waits for its own client, which cannot answer until the listener returns: "
     "move that work into a function, and start it with client.handler.spawn"
 )
-_EXIT = (
+EXIT_IN_LISTENER = (
     "sys.exit in a state listener ends only the thread of the connection, so the program goes on and never "
     "reconnects: call os._exit, or set a threading.Event for which the main thread waits"
 )
@@ -66,7 +66,7 @@ class Listeners:
                 client.logger.exception("Error in connection state listener")
             except SystemExit:
                 if self._process is not None and "threading" in self._process.handlers:
-                    self._refuse(_EXIT)
+                    self._refuse(EXIT_IN_LISTENER)
                 raise
         self._thread = None
 
@@ -95,14 +95,14 @@ class Listeners:
     def _close(self, close: Callable[[], None]) -> None:
         """Both ``stop`` and ``start`` wait here for the thread of the connection."""
         if eventlet.getcurrent() is self._thread:
-            self._refuse(_MISTAKE)
+            self._refuse(WAIT_IN_LISTENER)
         close()
 
     def _before_waiting(self, result: Any) -> None:
         # Without a session, a request fails at once, although another thread may deliver the error.
         is_open = self._client._state not in CLOSED_STATES
         if eventlet.getcurrent() is self._thread and is_open and not result.ready():
-            self._refuse(_MISTAKE)
+            self._refuse(WAIT_IN_LISTENER)
 
 
 class _Result(AsyncResult):  # type: ignore[misc]  # kazoo has no annotations

@@ -37,7 +37,7 @@ from lab.simulated.kazoo_client import Client
 _SIGNATURE = inspect.signature(KazooClient)
 _NOT_SIMULATED = ("client_id", "read_only", "sasl_options", "use_ssl")
 # The longest pause between two rounds of attempts to connect, as in the simulation. kazoo's grows to an hour.
-_RECONNECT_S = 0.3
+RECONNECT_S = 0.3
 # After a session has expired, kazoo tries its next server at once. If there is none, it first waits 0.1 s.
 _EXPIRY_PAUSES_S = (0, 0.1)
 # ZooKeeper 3.8 told a paused client of the deletion of its own ephemeral znode in only 4 of 30 expiries.
@@ -152,7 +152,7 @@ def _build_real(client: Any, hosts: str, options: dict[str, Any]) -> None:
     KazooClient.__init__(client, hosts, handler=handler, **(auth_options() | options))
     retry = client._conn_retry.copy()
     if not options.get("connection_retry"):
-        retry.max_delay = _RECONNECT_S
+        retry.max_delay = RECONNECT_S
     sasl_options = client._connection.sasl_options
     client._connection = TracedConnection(client, retry, logger=client.logger, sasl_options=sasl_options)
 

@@ -11,7 +11,7 @@ from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.handlers.utils import AsyncResult
 from kazoo.retry import RetryFailedError
 
-from app.checker.check_all_models import GUARANTEES, Finding, _finding_by_time, iter_findings
+from app.checker.check_all_models import GUARANTEES, Finding, finding_by_time, iter_findings
 from app.checker.consistency_models import MODELS
 from app.checker.history import History, HistoryError, Operation, Recorder
 from app.checker.operation_descriptions import OperationFormatter, pluralize
@@ -222,7 +222,7 @@ def _refusals_of_all(changes: Sequence[Any]) -> list[Exception]:
 
 def _finding(history: History, model: str, later_write_wins: bool | None) -> Finding:
     if later_write_wins and model in _CLIENT_CENTRIC:
-        return _finding_by_time(history, model, _ByTimeFormatter(history.start_ns))
+        return finding_by_time(history, model, _ByTimeFormatter(history.start_ns))
     findings = iter_findings(history, together=True, say=_UnorderedFormatter(history.start_ns))
     return next(finding for name, finding in findings if name == model)
 

@@ -23,7 +23,7 @@ from app.harness.faults import HEALED_BY, SERVER_FAULTS
 from app.project.folders import TOP
 from app.project.shell import quoted, quoted_program
 from lab.cleanup_guard import GuardedDirectory
-from lab.console import BAD_USAGE, UNREACHABLE as UNREACHABLE, _wrapped, print_to_stderr
+from lab.console import BAD_USAGE, UNREACHABLE as UNREACHABLE, print_to_stderr, wrap_notice
 from lab.interrupts import Interrupted, Interrupts
 from lab.real_servers import java_backend, java_install
 from lab.real_servers.ensemble import Ensemble, EnsembleError, PrintLine, Sleep, UnavailableError
@@ -31,7 +31,7 @@ from lab.real_servers.ensemble import Ensemble, EnsembleError, PrintLine, Sleep,
 Found = TypeVar("Found")
 
 
-def _docker() -> ModuleType:
+def docker_backend() -> ModuleType:
     """Import the Docker backend late, because the demos can run without the Docker SDK."""
     try:
         from lab.real_servers import docker_backend
@@ -50,11 +50,11 @@ def _docker() -> ModuleType:
 
 # In the order in which they are tried.
 BACKENDS: dict[str, Callable[[int, PrintLine, Sleep], Ensemble]] = {
-    "docker": lambda *given: _docker().start(*given),
+    "docker": lambda *given: docker_backend().start(*given),
     "java": java_backend.start,
 }
 BACKEND_PROBES: dict[str, Callable[[], str]] = {
-    "docker": lambda: _docker().describe_backend(),
+    "docker": lambda: docker_backend().describe_backend(),
     "java": lambda: f"Java, with ZooKeeper from {java_install.require_installation().folder}",
 }
 CONTROL_COMMANDS = (*SERVER_FAULTS, *(HEALED_BY[fault] for fault in SERVER_FAULTS), "stop")
@@ -105,7 +105,7 @@ def hosts_from_environment(arguments: argparse.Namespace) -> str | None:
     """
     if hosts := os.environ.get("ZK_HOSTS"):
         refuse_options(arguments, "ZK_HOSTS is set")
-        print_to_stderr(_wrapped(f"using the ZooKeeper servers in ZK_HOSTS: {hosts}"))
+        print_to_stderr(wrap_notice(f"using the ZooKeeper servers in ZK_HOSTS: {hosts}"))
     return hosts or None
 
 
@@ -169,7 +169,7 @@ def enter_if_available(
             if arguments.backend != "auto":
                 raise
             print_to_stderr(
-                _wrapped(f"using simulated servers, because real servers cannot be started ({exc})")
+                wrap_notice(f"using simulated servers, because real servers cannot be started ({exc})")
             )
             found = None
         yield found
@@ -189,7 +189,7 @@ def controlled_ensemble(arguments: argparse.Namespace, interrupts: Interrupts) -
         ensemble = start_ensemble(
             arguments.servers,
             arguments.backend,
-            lambda line: print_to_stderr(_wrapped(line)),
+            lambda line: print_to_stderr(wrap_notice(line)),
             interrupts.sleep,
         )
         ensemble.control = str(workdir.path / "control.sock")

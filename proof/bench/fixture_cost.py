@@ -24,7 +24,7 @@ from statistics import mean, median
 from lab.console import print_to_stderr
 from lab.course_modules import TOP
 from lab.real_servers import java_install
-from proof.bench.cluster import _has_proc
+from proof.bench.cluster import has_proc
 from proof.bench.command_timing import run_command
 from proof.bench.sampling import Effort, FixtureCost, Measured
 
@@ -57,7 +57,7 @@ def fixture(hosts: str, effort: Effort) -> Measured:
         else:
             print_to_stderr("bench: fixture: the election is not timed without ZooKeeper for Java")
         results.append(_real_processes_time(folder, hosts, effort))
-        if _has_proc():
+        if has_proc():
             results.append(_memory_growth(folder, effort))
         return results
 

@@ -15,7 +15,7 @@ from app.zookeeper import client as zk
 from lab.console import print_to_stderr
 from lab.workers import WorkersError
 from proof.bench import causal, protocols, replay_section, scaling, scenario_cost, trace_cost, worker_speed
-from proof.bench.cluster import BenchmarkCluster, _has_proc
+from proof.bench.cluster import BenchmarkCluster, has_proc
 from proof.bench.fixture_cost import fixture
 from proof.bench.results import BenchmarkResults
 from proof.bench.sampling import Effort, Measured
@@ -60,7 +60,7 @@ def measure(hosts: str, options: Namespace) -> str:
         BadSettingError: An output file cannot be written.
     """
     report, effort = BenchmarkResults(options.samples, _machine()), Effort(options.samples)
-    if not _has_proc():
+    if not has_proc():
         omitted = "the workers' memory, their idle CPU use, and the fixture's memory"
         print_to_stderr(f"bench: this system has no /proc, so these measurements are omitted: {omitted}")
     try:

@@ -18,7 +18,7 @@ def test_chrome_is_found_in_its_application_bundle(monkeypatch):
 
 
 def test_the_benchmark_says_in_one_line_what_it_omits(monkeypatch, capsys):
-    monkeypatch.setattr(run, "_has_proc", lambda: False)
+    monkeypatch.setattr(run, "has_proc", lambda: False)
     monkeypatch.setattr(run, "zk", SimpleNamespace(connect=lambda *_, **__: None, disconnect=nullcontext))
 
     assert run.measure("", Namespace(samples=1, only=(), json=True, into=None, svg=None)) == "held"
@@ -27,7 +27,7 @@ def test_the_benchmark_says_in_one_line_what_it_omits(monkeypatch, capsys):
 
 
 def test_the_workers_are_measured_without_their_memory_and_cpu_time(monkeypatch):
-    monkeypatch.setattr(worker_speed, "_has_proc", lambda: False)
+    monkeypatch.setattr(worker_speed, "has_proc", lambda: False)
     monkeypatch.setattr(worker_speed, "query_srvr", lambda server: SimpleNamespace(received=0))
     monkeypatch.setattr(worker_speed, "picture", lambda megapixels: b"")
     monkeypatch.setattr("time.sleep", lambda seconds: None)

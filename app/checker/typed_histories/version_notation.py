@@ -14,7 +14,7 @@ from itertools import combinations
 
 from app.checker.history import HistoryError
 from app.checker.operation_descriptions import quoted
-from app.checker.textbook_notation import _MAX_CHARACTERS
+from app.checker.textbook_notation import MAX_CHARACTERS
 from app.checker.typed_histories.prose import ORDER_LINE, is_judgement, may_change_the_history
 from app.checker.typed_histories.screens import meant_ends, tab_widths
 from app.checker.typed_histories.spellings import lines_of, mentions_operation
@@ -76,7 +76,7 @@ def is_version_notation(text: str) -> bool:
     """Return whether a replica's line has an entry that no other notation can mean."""
     if not re.search("[(（]", text):  # every entry has one, and a long log need not be split into lines
         return False
-    for line in _text_lines(text[:_MAX_CHARACTERS]):
+    for line in _text_lines(text[:MAX_CHARACTERS]):
         if label := _REPLICA.match(line):
             rest = _REMARK.sub("", line[label.end() :])
             steps = list(_STEP.finditer(rest))
@@ -94,8 +94,8 @@ def read_version_notation(text: str) -> tuple[list[list[Step]], int]:
     Raises:
         HistoryError: A part of the text cannot be understood. The message names its line.
     """
-    if len(text) > _MAX_CHARACTERS:
-        raise HistoryError(f"textbook notation is limited to {_MAX_CHARACTERS} characters: shorten the file")
+    if len(text) > MAX_CHARACTERS:
+        raise HistoryError(f"textbook notation is limited to {MAX_CHARACTERS} characters: shorten the file")
     widths = tab_widths(text)
     readings = [_read_steps(_text_lines(text, width)) for width in widths]
     return [_as_meant(steps, widths) for steps, _ in readings], readings[0][1]

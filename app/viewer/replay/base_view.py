@@ -126,7 +126,7 @@ class Call:
     notes: dict[Lane, object] = field(default_factory=dict)
 
 
-def _card_text(label: str) -> str:
+def card_text(label: str) -> str:
     """Shorten an operation's label for its client's card. An assignment such as "x=1" is plainly a write."""
     return label.removeprefix("write ") if "=" in label else label
 
@@ -283,7 +283,7 @@ class View:
         summary = f"{lane.name} {verb}, which never ends"
         self.board.bars[event["operation"]] = Bar(lane, self.board.position, action, colour, summary)
         if lane.kind == "client":
-            self.show(lane, State(_card_text(action), "waiting …", colour=colour))
+            self.show(lane, State(card_text(action), "waiting …", colour=colour))
 
     def returned(self, event: Event) -> None:
         """Tell how an operation ends."""
@@ -315,7 +315,7 @@ class View:
         if bar.lane.kind == "client":
             replies = bar.lane.state.replies if bar.outcome == "ok" and noun == "read" else ()
             value = bar.result if bar.outcome == "ok" else bar.label
-            self.show(bar.lane, State(_card_text(value), detail, colour=bar.colour, replies=replies))
+            self.show(bar.lane, State(card_text(value), detail, colour=bar.colour, replies=replies))
 
     def error_sentence(self, call: Call) -> str:
         """Return a sentence that quotes the error with which an operation ended, or "" if it had none."""

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from app.trace.format import Event
-from app.viewer.replay.base_view import Call, Material, View, _card_text
+from app.viewer.replay.base_view import Call, Material, View, card_text
 from app.viewer.replay.request_exchanges import Exchange, request_lines
 from app.viewer.replay.run_state import json_object, key_name
 from app.viewer.replay.storyboard import QUIETLY, Clause, Details, Lane, Message, State
@@ -182,7 +182,7 @@ class CausalView(View):
         else:
             bar.label = f"write {shown(event['value'])}"
         if client.kind == "client":
-            self.show(client, State(_card_text(bar.label), "waiting …", colour=bar.colour))
+            self.show(client, State(card_text(bar.label), "waiting …", colour=bar.colour))
         if begun is None:
             text = f"{client.name} begins to {what}. The messages of that protocol are not shown."
             step.clauses = {Clause(text): []}

@@ -27,8 +27,8 @@ from app.trace import hooks
 from app.zookeeper.environment import current_environment
 from lab.pytest_plugin.failures import Failures
 from lab.pytest_plugin.imitated.process_threads import belonging_to
-from lab.pytest_plugin.listeners import _EXIT, _MISTAKE
-from lab.pytest_plugin.plain_clients import _RECONNECT_S
+from lab.pytest_plugin.listeners import EXIT_IN_LISTENER, WAIT_IN_LISTENER
+from lab.pytest_plugin.plain_clients import RECONNECT_S
 from lab.pytest_plugin.processes import Process
 from lab.pytest_plugin.real import remote_errors
 from lab.pytest_plugin.real.real_channel import Channel
@@ -37,8 +37,8 @@ from lab.pytest_plugin.runner.run_request import BLOCKED_LINKS_ADVICE, OUR_HASH_
 from lab.pytest_plugin.runner.run_supervision import GROUPS, signal_groups
 
 _REFUSALS = {
-    "listener waits": _MISTAKE,
-    "listener exits": _EXIT,
+    "listener waits": WAIT_IN_LISTENER,
+    "listener exits": EXIT_IN_LISTENER,
     "watch exits": "sys.exit in a watch ends only the thread of the watches, so the program goes on without "
     "them: call os._exit, or set a threading.Event for which the main thread waits",
     "isolated child": "the test cannot reach the clients of a Python with -E, -I or -S: remove that option",
@@ -129,7 +129,7 @@ class RealProcess(Process):
             "root": self._settings.root,
             "test_pid": os.getpid(),
             "login": zk_auth(os.environ),
-            "reconnect_s": _RECONNECT_S,
+            "reconnect_s": RECONNECT_S,
         }
         handlers: dict[str, Callable[..., Any]] = {
             "begin": lambda: None,  # the program thus begins when the test next waits

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from app.checker.check_all_models import GUARANTEES, judge_all
 from app.checker.history import History
-from app.checker.initial_value import _with_initial_values
+from app.checker.initial_value import with_initial_values
 from tests.app.checker import model_oracles as oracle
 from tests.app.checker.model_histories import clients_history, lazy_history, recorded, replicas_history
 
@@ -120,7 +120,7 @@ def renamed(operations, chance):
 def starting_at_zero(operations):
     """Return the history with the declared initial value 0 in place of nil."""
     zeros = (replace(event, value=0) if event.value is None else event for event in operations)
-    return _with_initial_values(History.of(zeros), {operation.key: 0 for operation in operations})
+    return with_initial_values(History.of(zeros), {operation.key: 0 for operation in operations})
 
 
 def main(histories=10_000, seed=1):
