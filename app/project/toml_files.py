@@ -1,6 +1,5 @@
 """This module reads the TOML files that an instructor edits: chapters, levels, questions and weights."""
 
-import codecs
 import re
 import tomllib
 import unicodedata
@@ -11,11 +10,26 @@ from typing import Any, TypeVar
 from pydantic import BaseModel, ConfigDict, TypeAdapter, ValidationError, model_validator
 
 from app.errors import BadSettingError
+from app.project.text_files import TextError, read_text
 
 Contents = TypeVar("Contents")
 
-_UNKNOWN_ENCODING = "the file's encoding is not recognized: save it as UTF-8"
-_UNDECODED_BYTE = re.compile(r"\\udc[89a-f][0-9a-f]")  # as repr() shows it
+MAX_BYTES = 1 << 20
+MAX_DEPTH = 16  # of brackets, and of the parts of a dotted key; tomllib has no limit of its own
+_NO_BREAK_SPACE = "\N{NO-BREAK SPACE}"
+# A text, a comment, or one character that matters outside them. An unclosed text matches too, so that no part
+# of a file is searched twice.
+_TOKEN = re.compile(
+    r"""
+      "{3} (?: [^"\\] | \\. | "(?!"") )*+ "{0,5}
+    | '{3} (?: [^'] | '(?!'') )*+ '{0,5}
+    | " (?: [^"\\\n] | \\. )*+ "?
+    | ' [^'\n]*+ '?
+    | \# [^\n]*+
+    | [\[\]{}.,=\n\N{NO-BREAK SPACE}]
+    """,
+    re.VERBOSE | re.DOTALL,
+)
 # pydantic's errors, in TOML's terms.
 _PROBLEMS = {
     "missing": "is missing: add it",
@@ -62,18 +76,19 @@ def read_toml(file: Path, schema: type[Contents], *, parse_float: Callable[[str]
     """Return the contents of a TOML file, checked against a schema.
 
     Args:
-        file: A file in UTF-8 or UTF-16, with any line endings. Its comments may have another encoding.
+        file: A file in UTF-8 or UTF-16, with any line endings.
         schema: A subclass of :class:`Table`, or a type such as ``dict[str, Exercise]``.
         parse_float: Converts the text of a number with a decimal point.
 
     Raises:
-        TomlError: The file is unreadable or invalid.
+        TomlError: The file is unreadable or invalid, or exceeds ``MAX_BYTES`` or ``MAX_DEPTH``.
     """
     try:
-        tables = _parse(_decode(file.read_bytes()), parse_float)
-        if _UNDECODED_BYTE.search(repr(tables)):
-            raise ValueError(_UNKNOWN_ENCODING)
-        return TypeAdapter(schema).validate_python(tables)
+        text = read_text(file, MAX_BYTES)
+        _check_depth(text)
+        return TypeAdapter(schema).validate_python(_parse(_with_plain_spaces(text), parse_float))
+    except TextError as error:
+        raise TomlError(file, str(error.strerror)) from None
     except OSError as error:
         raise TomlError(file, f"the file cannot be read: {error.strerror}") from None
     except ValidationError as error:
@@ -82,41 +97,40 @@ def read_toml(file: Path, schema: type[Contents], *, parse_float: Callable[[str]
         raise TomlError(file, str(error)) from None
 
 
-def _decode(data: bytes) -> str:
-    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    try:
-        text = data.decode("utf-16") if is_utf16 else data.decode("utf-8-sig", errors="surrogateescape")
-    except UnicodeDecodeError:
-        raise ValueError(_UNKNOWN_ENCODING) from None
-    if "\0" in text:
-        raise ValueError(_UNKNOWN_ENCODING)
-    return text
+def _check_depth(text: str) -> None:
+    """Raise ValueError if the brackets or a dotted key are nested more deeply than ``MAX_DEPTH``."""
+    brackets = dots = 0
+    for token in _TOKEN.finditer(text):
+        brackets += (token[0] in ("[", "{")) - (token[0] in ("]", "}"))
+        dots = 0 if token[0] in (",", "=", "\n") else dots + (token[0] == ".")
+        if max(brackets, dots + 1) > MAX_DEPTH:
+            line = text.count("\n", 0, token.start()) + 1
+            raise ValueError(
+                f"line {line} is nested more than {MAX_DEPTH} levels deep: close each bracket, and put "
+                "text in quotation marks"
+            )
+
+
+def _with_plain_spaces(text: str) -> str:
+    """Replace the no-break spaces outside the file's texts. TOML that is pasted from a web page has them."""
+    return _TOKEN.sub(lambda token: " " if token[0] == _NO_BREAK_SPACE else token[0], text)
 
 
 def _parse(text: str, parse_float: Callable[[str], Any]) -> dict[str, Any]:
-    """Parse TOML that may have been pasted from a web page, with no-break spaces outside its texts."""
-    lines = re.split(r"\r\n?|\n", text)
-    while True:  # each further round has one no-break space less
-        try:
-            return tomllib.loads("\n".join(lines), parse_float=parse_float)
-        except tomllib.TOMLDecodeError as error:
-            place = re.search(r"line (\d+), column (\d+)", str(error))
-            if not place:
-                raise ValueError(f"this is not valid TOML: {error}") from None
-            row = int(place[1]) - 1
-            column = int(place[2]) - 1
-            rest = lines[row][column:]
-            if not rest.startswith("\N{NO-BREAK SPACE}"):
-                raise ValueError(_syntax_problem(error, place, rest)) from None
-            lines[row] = f"{lines[row][:column]} {rest[1:]}"
+    try:
+        return tomllib.loads(text, parse_float=parse_float)
+    except tomllib.TOMLDecodeError as error:
+        place = re.search(r"line (\d+), column (\d+)(?=\)$)", str(error))
+        if not place:
+            raise ValueError(f"this is not valid TOML: {error}") from None
+        rest = text.split("\n")[int(place[1]) - 1][int(place[2]) - 1 :]
+        raise ValueError(_syntax_problem(error, place, rest)) from None
 
 
 def _syntax_problem(error: tomllib.TOMLDecodeError, place: re.Match[str], rest: str) -> str:
     """Describe a syntax error. ``rest`` is the text from its place to the end of the line."""
     if rest.startswith(("```", "~~~")):
         return f"line {place[1]} is a Markdown fence ({rest[:3]}): remove that line"
-    if _UNDECODED_BYTE.search(repr(rest[:1])):
-        return _UNKNOWN_ENCODING
     if not rest[:1].isascii():
         name = unicodedata.name(rest[0], f"U+{ord(rest[0]):04X}").lower()
         return (

@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 from markdown_it import MarkdownIt
 
+from app.project.text_files import read_text
 from browser.build.locations import TOP
 
 _COMMAND = re.compile(r"(?:^ {4}|`|: )(?:make [a-z]|python3? |\.venv/)")
@@ -84,5 +85,5 @@ def _link(path: re.Match[str]) -> str:
     file = TOP / f"{path[1]}.md"
     if not file.is_file():
         return path[0]
-    heading = re.search(r"^# (.+)", file.read_text(encoding="utf-8"), flags=re.M)
+    heading = re.search(r"^# (.+)", read_text(file), flags=re.M)
     return f"[{heading[1] if heading else file.name}]({path[1]}.html{path[2] or ''})"

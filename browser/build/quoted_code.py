@@ -6,6 +6,7 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import quote
 
+from app.project.text_files import read_source
 from browser.build.course_files import LEVELS_FILE, Code, Entry, listed_levels
 from browser.build.locations import TOP
 from browser.build.python_packs import is_copy_of_assignment
@@ -55,7 +56,7 @@ def quotation(level: Entry) -> dict[str, str] | None:
 def line_number(code: Code) -> int | None:
     """Return the number of the first line with the quoted text, within the function if one is named."""
     try:
-        source = (TOP / code.file).read_text(encoding="utf-8-sig", errors="replace")
+        source = read_source(TOP / code.file)
         lines = source.split("\n")
         spans = _spans(source, code.function) if code.function else [(1, len(lines))]
     except (OSError, SyntaxError, ValueError):

@@ -10,6 +10,7 @@ from typing import Any
 from pydantic import field_validator
 
 from app.project import folders
+from app.project.text_files import read_source, read_text
 from app.project.toml_files import Table, TomlError, read_toml
 from browser.build import published
 from browser.build.locations import COURSE, TOP
@@ -54,8 +55,8 @@ def exercises() -> dict[str, Any]:
             beside_patch = patch.parent / paths[0]
             is_beside = patch.is_relative_to(EXAMPLES) and beside_patch.is_file()
             path = beside_patch.relative_to(TOP).as_posix() if is_beside else paths[0]
-            changed = (tree / path).read_text(encoding="utf-8")
-        original = (TOP / path).read_text(encoding="utf-8")
+            changed = read_source(tree / path)
+        original = read_source(TOP / path)
         solutions = _solutions_in(path)
         files.setdefault(path, {"text": original, "world": workload, "solutions": list(solutions)})
         diff = [
@@ -143,9 +144,7 @@ def _documented_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
     if not page.is_file():
         return
     settings = _settings()
-    sections = re.findall(
-        r"^## \d+\. ([^\n]+)(.+?)(?=^## |\Z)", page.read_text(encoding="utf-8"), re.M | re.S
-    )
+    sections = re.findall(r"^## \d+\. ([^\n]+)(.+?)(?=^## |\Z)", read_text(page), re.M | re.S)
     for title, section in sections:
         if not (patch := re.search(r"docs/exercises/(\w+)\.(?:txt|patch)", section)):
             continue
@@ -184,7 +183,7 @@ def _module_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
 
 def _why_it_breaks(patch: Path) -> str:
     """Return the text between a patch's comment and its diff."""
-    preamble = re.split(r"^(?:--- |diff )", patch.read_text(encoding="utf-8-sig"), flags=re.M)[0]
+    preamble = re.split(r"^(?:--- |diff )", read_text(patch), flags=re.M)[0]
     return "\n".join(line for line in preamble.splitlines() if not line.startswith("#")).strip()
 
 
@@ -203,7 +202,7 @@ def _which_rule(broken: Mutant, mutants: list[Mutant]) -> dict[str, Any] | None:
 
 def assignments() -> dict[str, str]:
     """Return the text of each assignment as students receive it, by the assignment's name."""
-    return {name: starter_file(name).read_text(encoding="utf-8") for name in published.assignments()}
+    return {name: read_source(starter_file(name)) for name in published.assignments()}
 
 
 def tasks() -> dict[str, dict[str, Any]]:

@@ -105,10 +105,14 @@ function summarize(style, text) {
   byId("summary").scrollIntoView({ block: "nearest" });
 }
 
-// Windows PowerShell writes UTF-16 with a byte order mark.
-function decode(bytes) {
-  const encoding = { "255,254": "utf-16le", "254,255": "utf-16be" }[bytes.subarray(0, 2).join()] ?? "utf-8";
-  return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+// FileReader reads UTF-8 and UTF-16, which Windows PowerShell writes. It turns any other byte into U+FFFD.
+function readText(chosen) {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result);
+    reader.onerror = () => reject(reader.error);
+    reader.readAsText(chosen);
+  });
 }
 
 // Columns mean time, so Tab types spaces up to the next multiple of four.
@@ -129,10 +133,17 @@ file.onchange = async () => {
     return;
   }
   try {
-    replaceHistory(decode(new Uint8Array(await chosen.arrayBuffer())), `Open ${chosen.name}?`);
+    const text = await readText(chosen);
+    const unknown = text.search(/[\0\ufffd]/);
+    if (unknown >= 0) {
+      const line = text.slice(0, unknown).split(/\r\n?|\n/).length;
+      showNotice("file", `Line ${line} of ${chosen.name} is not UTF-8 or UTF-16 text. Save the file as UTF-8, and choose it again.`);
+      return;
+    }
+    replaceHistory(text, `Open ${chosen.name}?`);
     showNotice("file", "");
   } catch {
-    showNotice("file", `${chosen.name} cannot be read as text. Save it as UTF-8, and choose it again.`);
+    showNotice("file", `${chosen.name} cannot be read. Choose it again.`);
   }
 };
 byId("start-over").onclick = () => replaceHistory(draft.template, "Return to the example?");

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
+from app.project.text_files import TextError, read_source
 from homework.grading.case_runner import function_names
 from homework.instructor.starter_files import MAX_BYTES, is_any_starter, is_untouched, may_be_solution
 
@@ -23,8 +24,8 @@ def can_earn_points(assignment: str, file: Path) -> bool:
         return False
     try:
         with warnings.catch_warnings(action="ignore"):
-            table = symtable.symtable(source.decode("utf-8-sig", "replace"), file.name, "exec")
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+            table = symtable.symtable(read_source(file), file.name, "exec")
+    except (TextError, SyntaxError, ValueError, RecursionError, MemoryError):
         return True  # the grader explains the error
     names = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_local()}
     return not names.isdisjoint(_asked_names(assignment)) or bool(_UNLISTED_NAMES.search(source))
@@ -55,9 +56,9 @@ def files_with_work(assignment: str, files: Mapping[Path, object]) -> list[Path]
 def _has_work(assignment: str, file: Path) -> bool:
     if file.stat().st_size > MAX_BYTES:
         return False
-    source = file.read_bytes().replace(b"\0", b"").decode("latin-1")  # without its zeros, UTF-16 is ASCII
-    defined = re.findall(r"(?:def|class) +(\w+)", source)
-    return not _asked_names(assignment).isdisjoint(defined) and not is_any_starter(file)
+    # The names are ASCII, so they are found without decoding. Without its zeros, UTF-16 has them too.
+    defined = re.findall(rb"(?:def|class) +(\w+)", file.read_bytes().replace(b"\0", b""))
+    return any(name.encode() in defined for name in _asked_names(assignment)) and not is_any_starter(file)
 
 
 @cache

@@ -23,7 +23,7 @@ from lab.scenarios.errors import ScenarioError
 from lab.scenarios.hub import NeverEnds
 from lab.scenarios.protocol import Protocol
 from lab.scenarios.sandbox import Sandbox
-from lab.scenarios.scenario_file import read_text
+from lab.scenarios.scenario_file import read_source, read_text
 from lab.scenarios.world import describe_error
 from lab.unified_diff import Mismatch, hunks_by_file, patched
 
@@ -93,7 +93,7 @@ def _with_solution(moves: str, solution: Path, folder: Path | None) -> Code:
     """Load the module ``moves`` with a solution in place of the reference solution."""
     from homework.grading import submission  # a higher layer, which only this variant needs
 
-    text = read_text(solution)
+    text = read_source(solution)
     assignments = {
         name: submission.load_assignment(name) for name in import_module(moves).PROTOCOL.ASSIGNMENTS
     }
@@ -146,7 +146,7 @@ def _source(module: str, path: Path) -> str:
     """Return a module's source text. A handout has no file for it, and imports it from an archive."""
     spec = None if path.is_file() else find_spec(module)
     get_source = getattr(spec and spec.loader, "get_source", None)
-    return str(get_source(module)) if get_source else read_text(path)
+    return str(get_source(module)) if get_source else read_source(path)
 
 
 def _patched(patch: Path, folder: Path | None) -> _Changes:

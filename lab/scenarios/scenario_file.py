@@ -1,12 +1,12 @@
 """This module reads and writes scenario files. docs/guides/scenarios.md defines their format."""
 
-import codecs
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from app.project import text_files
 from lab.scenarios.errors import ScenarioError
 
 MAX_MOVES = 500
@@ -107,25 +107,27 @@ def as_output(lines: Iterable[str]) -> list[str]:
 
 
 def read_text(path: Path) -> str:
-    """Return the text of a small file, in any encoding that an editor is likely to have used.
+    """Return the text of a scenario or a patch.
 
     Raises:
-        ScenarioError: The file cannot be read, or is too large.
+        ScenarioError: The file cannot be read, is too large, or is not in UTF-8 or UTF-16.
     """
+    return _read(text_files.read_text, path)
+
+
+def read_source(path: Path) -> str:
+    """Return the text of a Python file.
+
+    Raises:
+        ScenarioError: The file cannot be read, is too large, or declares an unknown encoding.
+    """
+    return _read(text_files.read_source, path)
+
+
+def _read(read: Callable[[Path, int], str], path: Path) -> str:
     try:
-        with path.open("rb") as file:
-            data = file.read(_MAX_BYTES + 1)
+        return read(path, _MAX_BYTES)
+    except text_files.TextError as error:
+        raise ScenarioError(str(error)) from error
     except OSError as error:
         raise ScenarioError(f"cannot read {path}: {error.strerror}; check the file's name") from error
-    if len(data) > _MAX_BYTES:
-        raise ScenarioError(f"{path} is larger than {_MAX_BYTES:,} bytes: check the file's name")
-    encoding = "utf-8-sig"
-    if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
-        encoding = "utf-32"
-    elif data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        encoding = "utf-16"
-    try:
-        text = data.decode(encoding)
-    except UnicodeDecodeError:
-        text = data.decode("cp1252", errors="replace")  # moves are ASCII, so only narration can be misread
-    return re.sub(r"\r\n?", "\n", text)

@@ -139,7 +139,7 @@ def test_a_course_module_that_cannot_be_recorded_is_reported_and_left_out(module
     assert "visitors" not in [found.id for found in chapters.chapters(recorded={})]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "latin-1"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_plain_page_of_ones_own_is_published_as_it_is(encoding, own_pages):
     page = "<!doctype html><p>café {{ not a template }}</p>".encode(encoding)
     (own_pages / "mine.html").write_bytes(page)
@@ -147,7 +147,7 @@ def test_a_plain_page_of_ones_own_is_published_as_it_is(encoding, own_pages):
     assert (own_pages.with_name("site") / "mine.html").read_bytes() == page
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_page_of_ones_own_can_use_the_template(encoding, own_pages):
     source = '{% extends "base.html" %}{% block title %}Café{% endblock %}'
     (own_pages / "mine.html").write_text(source, encoding=encoding)

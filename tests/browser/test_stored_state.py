@@ -152,9 +152,16 @@ def test_editing_a_linked_history_keeps_the_typed_one(typed_history, page, site)
 
 
 def test_a_refused_file_keeps_the_typed_history(typed_history, page):
-    choose_file(page, "P1: W(x)é".encode("cp1252"))
-    assert "UTF-8" in notice(page, "file")
+    choose_file(page, "P1: W(x)a\r\nP2: W(x)é".encode("cp1252"))
+    assert notice(page, "file").startswith("Line 2 of ")
     assert typed_history.input_value() == TYPED
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+def test_a_file_with_a_byte_order_mark_keeps_its_letters(encoding, typed_history, page):
+    choose_file(page, "\ufeffP1: W(x)Я".encode(encoding))
+    page.get_by_role("button", name="Replace my history").click()
+    assert typed_history.input_value() == "P1: W(x)Я"
 
 
 @pytest.mark.parametrize(("button", "text"), [("Cancel", TYPED), ("Replace my history", "P1: W(x)file")])

@@ -105,9 +105,8 @@ def test_a_model_that_ran_out_of_time_is_violated_if_a_weaker_one_is():
 
 
 @pytest.mark.parametrize("command", [checker, timeline])
-def test_a_large_file_is_refused_unread(command, run, monkeypatch):
+def test_a_large_file_is_refused(command, run, monkeypatch):
     monkeypatch.setattr(command_line, "MAX_BYTES", 10)
-    monkeypatch.setattr(command_line, "_CHUNK_BYTES", "a read would raise TypeError")
     status, output = run(command, "P1: W(x)a R(x)a")
     assert status == 2
     assert "larger than the limit" in output
@@ -125,7 +124,7 @@ def test_a_pipe_is_refused_when_it_passes_the_limit(monkeypatch):
 def test_a_large_trace_is_refused_before_its_first_line(tmp_path, monkeypatch):
     monkeypatch.setattr("app.trace.reader.MAX_CHARACTERS", 10)
     (file := tmp_path / "trace.jsonl").write_text(TRACE, encoding="utf-8")
-    with pytest.raises(TraceError, match=r"^the trace is larger"):
+    with pytest.raises(TraceError, match=r"^the file is larger"):
         load_trace(file)
 
 

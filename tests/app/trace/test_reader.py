@@ -44,7 +44,7 @@ def test_encoding_line_breaks_and_field_order_do_not_matter(encoding, line_break
     lines = [json.dumps(json.loads(line), sort_keys=True, ensure_ascii=False) for line in TRACE.lines()]
     file = tmp_path / "trace.jsonl"
     file.write_bytes(line_break.join(lines).encode(encoding))
-    assert is_trace(file.read_bytes())
+    assert is_trace(line_break.join(lines))
     assert load_trace(file) == TRACE
 
 
@@ -150,7 +150,7 @@ def test_the_reader_stops_at_its_limits(limit, value, number, monkeypatch):
         read_trace(TRACE.lines())
 
 
-@pytest.mark.parametrize("beginning", [b"", b"\xff\x00", '{"process": "client-1"}\n', "[1]"])
+@pytest.mark.parametrize("beginning", ["", "\x00", '{"process": "client-1"}\n', "[1]"])
 def test_other_files_are_not_taken_for_traces(beginning):
     assert not is_trace(beginning)
 

@@ -32,7 +32,7 @@ def test_the_weights_set_the_points_of_the_steps_and_the_functions(file):
     assert [(step.points, step.max_points) for step in steps] == [(36, 60), (18, 30), (6, 10)]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("line_end", ["\r\n", "\r"])
 def test_the_encoding_and_the_line_ends_do_not_matter(encoding, line_end, file):
     file.write_bytes(CHANGED.replace("\n", line_end).encode(encoding))

@@ -41,9 +41,10 @@ def test_the_encoding_is_kept(fill, encoding):
     assert fill(FROM_MOODLE, MOODLE.encode(encoding)) == MOODLE_FILLED.encode(encoding)
 
 
-def test_the_byte_order_is_kept(fill):
-    filled = fill(FROM_MOODLE, f"\ufeff{MOODLE}".encode("utf-16-be"))
-    assert filled == f"\ufeff{MOODLE_FILLED}".encode("utf-16-be")
+@pytest.mark.parametrize("encoding", ["utf-16-be", "utf-32-be"])
+def test_the_byte_order_is_kept(fill, encoding):
+    filled = fill(FROM_MOODLE, f"\ufeff{MOODLE}".encode(encoding))
+    assert filled == f"\ufeff{MOODLE_FILLED}".encode(encoding)
 
 
 @pytest.mark.parametrize(

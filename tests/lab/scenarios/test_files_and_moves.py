@@ -14,7 +14,6 @@ TEXT = "quorum initial=green r=1\n> Voilà.\nA writes blue\nA <-> 1 2\nA -> 1\n"
     [
         TEXT.encode("utf-8-sig"),
         TEXT.encode("utf-16"),
-        TEXT.encode("cp1252"),
         TEXT.replace("\n", "\r\n").encode(),
         TEXT.replace("\n", "\r").encode(),
         TEXT.rstrip().encode(),
@@ -31,6 +30,13 @@ def test_another_spelling_of_a_file_gives_the_same_game(data, tmp_path):
     other, plain = Scenario.read(tmp_path / "moves.txt"), Scenario.parse(TEXT)
     assert played(other.first_line, *other.moves).steps == played(plain.first_line, *plain.moves).steps
     assert [line.text for line in other.lines if line.kind == "narration"] == ["Voilà."]
+
+
+@pytest.mark.parametrize("encoding", ["cp1251", "koi8-r"])
+def test_narration_in_a_code_page_is_refused_and_not_garbled(encoding, tmp_path):
+    (tmp_path / "moves.txt").write_bytes(TEXT.replace("Voilà", "Привет").encode(encoding))
+    with pytest.raises(ScenarioError, match=r"moves\.txt: line 2: .* save it as UTF-8"):
+        Scenario.read(tmp_path / "moves.txt")
 
 
 def test_recorded_output_does_not_change_a_scenario():
