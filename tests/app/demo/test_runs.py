@@ -182,7 +182,7 @@ def test_cut_during_the_opening_sweep_raises_unreachable(place, monkeypatch, lin
         hold()
         link.cut()
         monkeypatch.setattr(zk, "STEP_S", 0.3)
-        monkeypatch.setattr(runs, "DEFAULT_TIMEOUT_S", 0.3)
+        monkeypatch.setattr(runs, "_OPENING_TIMEOUT_S", 0.3)
 
     monkeypatch.setattr(run, "_hold", hold_and_cut)
     try:
