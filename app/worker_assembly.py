@@ -1,7 +1,12 @@
-"""This module assembles a worker and its web site for ``python -m app``, simulations and the lab."""
+"""This module assembles a worker and its web site for ``python -m app``, simulations and the lab.
+
+It is the only place at which the worker reaches the teaching kit: for the classroom's routes, and for the
+service through which a worker takes part in a tour. The worker also runs in a copy without the teaching kit.
+"""
 
 from collections.abc import Callable
-from functools import cached_property
+from functools import cached_property, partial
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from app.mapreduce.job_process import JobExecutor
@@ -10,6 +15,7 @@ from app.web.event_publisher import EventPublisher
 from app.web.own_log_stream import LogTail
 from app.web.routes import create_app
 from app.worker import Worker
+from app.worker_session import Role
 
 if TYPE_CHECKING:
     from app.classroom.routes import Classroom
@@ -46,6 +52,7 @@ class Pod:
         self.worker = Worker(
             settings, local, on_cluster=events.cluster, on_job=events.job, on_step=on_step or events.step,
             computing=computing, connect=connect or (room.connect if room else None),
+            extra_roles=partial(_tour_service, settings, local),
         )  # fmt: skip
 
     @cached_property
@@ -62,3 +69,13 @@ def _classroom(settings: Settings, local: WorkerSettings) -> "Classroom | None":
     from app.classroom.routes import Classroom
 
     return Classroom(settings, local)
+
+
+def _tour_service(settings: Settings, local: WorkerSettings, client: Any) -> list[Role]:
+    """Return the role that accepts the invitations of tours, unless the tours have been deleted."""
+    tours = find_spec("app.demo")
+    if tours is None or tours.origin is None:  # `git rm` leaves a folder that holds only __pycache__
+        return []
+    from app.demo.worker_service.invitations import TourService
+
+    return [TourService(client, settings.pod_name, settings.zk_hosts, local.backup_dir / "guests")]

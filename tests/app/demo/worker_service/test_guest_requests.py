@@ -10,9 +10,10 @@ from kazoo.exceptions import ConnectionLoss
 
 from app.cluster.role_changes import Member
 from app.consistency.engine.fencing import Epoch
-from app.demo.worker_service import invitations, remote_role
-from app.demo.worker_service.invitations import Participation, TourService
+from app.demo.worker_service import participation, remote_role
+from app.demo.worker_service.invitations import TourService
 from app.demo.worker_service.messages import LogEntry, Reply, Report, Request, RoleAssignment
+from app.demo.worker_service.participation import Participation
 from app.demo.worker_service.remote_role import LOG_BATCH_SIZE, RemoteRole
 from app.errors import InDoubt, Refused, Unreachable
 from app.zookeeper import client as zk, paths
@@ -38,9 +39,9 @@ class Mailbox:
         self.client = place.client()
         self.guest_client = place.client()
         self.answer = Mock(return_value=Reply())
-        monkeypatch.setattr(invitations, "OWNERLESS_S", NEVER_S)  # its recheck would hide a missed wake-up
+        monkeypatch.setattr(participation, "OWNERLESS_S", NEVER_S)  # its recheck would hide a missed wake-up
         role = Mock(answer=self.answer, log=[], state=dict)
-        monkeypatch.setattr(invitations, "RemoteRole", Mock(return_value=role))
+        monkeypatch.setattr(participation, "RemoteRole", Mock(return_value=role))
         report = ROOT + paths.guest_report("worker")
         for path in (MAILBOX, ROOT + paths.OWNER, report.rpartition("/")[0]):
             self.client.ensure_path(path)
@@ -193,8 +194,8 @@ def log_entries(count):
 
 
 def test_a_guest_runs_a_limited_number_of_requests_at_once(mailbox):
-    send_hanging(mailbox, invitations._MAX_CONCURRENT_REQUESTS + 1)
-    assert mailbox.answer.call_count == invitations._MAX_CONCURRENT_REQUESTS
+    send_hanging(mailbox, participation._MAX_CONCURRENT_REQUESTS + 1)
+    assert mailbox.answer.call_count == participation._MAX_CONCURRENT_REQUESTS
 
 
 def test_a_command_does_not_wait_behind_the_requests_of_64_clients(mailbox):
@@ -203,7 +204,7 @@ def test_a_command_does_not_wait_behind_the_requests_of_64_clients(mailbox):
 
 
 def test_a_report_carries_only_the_end_of_a_long_log(mailbox):
-    mailbox.guest._role.log = log = log_entries(5 + invitations._TAIL)
+    mailbox.guest._role.log = log = log_entries(5 + participation._TAIL)
     report = mailbox.ask().report
     assert (report.first, list(report.log)) == (5, log[5:])
 

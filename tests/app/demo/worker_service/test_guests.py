@@ -21,7 +21,7 @@ from app.consistency.engine.disk import sha256
 from app.consistency.eventual import INITIAL, publish
 from app.demo.pod_client import ParticipatingPods
 from app.demo.remote_participants import RemoteActor
-from app.demo.worker_service import invitations as module
+from app.demo.worker_service import invitations, participation
 from app.demo.worker_service.invitations import TourService
 from app.demo.worker_service.messages import Request, RoleAssignment
 from app.errors import BadSettingError, InDoubt, Malformed, NoBackup, Refused
@@ -135,7 +135,7 @@ def test_invited_worker_hosts_a_config_replica_and_reports_in_order(worker, demo
 
 
 def test_demo_fetches_the_log_entries_that_it_missed(worker, demo, monkeypatch):
-    monkeypatch.setattr(module, "_TAIL", 1)
+    monkeypatch.setattr(participation, "_TAIL", 1)
     seen = []
     demo.pod(CONFIG, heard=lambda entry, at_ns: seen.append(entry.value["chunk_size"]))
     for size in range(1, 41):
@@ -207,7 +207,7 @@ def test_a_guest_ends_when_the_runs_root_is_gone(worker):
 
 
 def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(worker, demo, monkeypatch):
-    monkeypatch.setattr(module, "OWNERLESS_S", 1.0)
+    monkeypatch.setattr(participation, "OWNERLESS_S", 1.0)
     demo.pod(RoleAssignment(kind="member", session_timeout_s=SESSION_S))
     assert worker.disks() == [demo.run.id]
     demo.run._heartbeat_thread.kill()  # the demo is dead
@@ -217,7 +217,7 @@ def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(worker, demo, mo
 
 
 def test_guest_stays_if_the_owner_returns_in_time(worker, demo, monkeypatch):
-    monkeypatch.setattr(module, "OWNERLESS_S", 3600.0)
+    monkeypatch.setattr(participation, "OWNERLESS_S", 3600.0)
     pod = demo.pod(CONFIG)
     (guest,) = worker.guests._runs.values()
     owner = demo.run.chroot + paths.OWNER
@@ -240,7 +240,7 @@ def test_run_without_an_invitation_leaves_no_watch_and_no_guest(worker):
 
 
 def test_guest_over_the_limit_is_declined_with_a_reason(worker, monkeypatch):
-    monkeypatch.setattr(module, "MAX_RUNS", 1)
+    monkeypatch.setattr(invitations, "MAX_RUNS", 1)
     with worker.run() as first:
         first.participating.open()  # before the second run exists, which might be accepted instead
         with worker.run(prepared=False) as second:
