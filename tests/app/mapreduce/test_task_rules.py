@@ -141,7 +141,7 @@ def test_machine_errors_are_told_apart_from_errors_of_the_jobs_code(tmp_path, mo
         job = SimpleNamespace(reduce=Mock(side_effect=OSError(*raised)))
         monkeypatch.setattr(jobs, "find", lambda name: job)
         with pytest.raises((OSError, JobCodeError)) as caught:
-            decode_outcome(call, perform_and_encode(call))
+            decode_outcome(call, perform_and_encode(call, jobs.find))
         return caught.type
 
     assert ending(errno.ENOSPC, "No space left on device") is OSError
