@@ -20,7 +20,7 @@ from lab.scenarios.hub import NeverEnds, Process, StillHub
 from lab.scenarios.links import NO_DELAY, Channel, Envelope, Link, Message
 from lab.scenarios.protocol import Protocol
 from lab.simulated.kazoo_client import Client
-from lab.simulated.replicated_log import SimulatedEnsemble
+from lab.simulated.zookeeper_server import SimulatedEnsemble
 
 T = TypeVar("T")
 

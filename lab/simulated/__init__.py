@@ -2,8 +2,8 @@
 
 clock             Virtual time, simulated processes and seeded randomness.
 znode_tree        The znodes, and the effect of each request on them.
-replicated_log    The ensemble: its transaction log, sessions and leader.
-zookeeper_server  One server: its replica of the znodes, its watches and its clients.
+replicated_log    The transaction log and the sessions, which all servers share.
+zookeeper_server  The servers, each with its replica, watches and clients, and their election.
 network           The links between clients and servers.
 kazoo_client      kazoo's client, with a replacement for its socket loop.
 disk              A disk that loses unsynced data in a power cut.

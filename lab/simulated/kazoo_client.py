@@ -36,7 +36,7 @@ from app.zookeeper.tracing import TracedClient, TracedConnection
 from lab.simulated import access_lists, zookeeper_server as servers
 from lab.simulated.clock import OrderedSet, SimulationStuck, after, now_s
 from lab.simulated.network import SimulatedLink
-from lab.simulated.replicated_log import SimulatedEnsemble
+from lab.simulated.zookeeper_server import SimulatedEnsemble
 
 _MAX_PACKET_BYTES = 1_048_575  # a server drops the connection on a packet of more bytes (jute.maxbuffer)
 _HEADER_BYTES = 8

@@ -121,7 +121,7 @@ def record(scenario, max_events=1000):
 
 def record_workload(name, seed):
     """Return a simulation's trace, and the servers' znodes after each transaction that changed them."""
-    from lab.simulated.replicated_log import SimulatedEnsemble
+    from lab.simulated.zookeeper_server import SimulatedEnsemble
     from proof.simulation.harness import RunSpec
     from proof.simulation.in_process import run_in_process
 

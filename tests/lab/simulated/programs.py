@@ -202,7 +202,7 @@ def main() -> None:
     from lab.simulated import clock
     from lab.simulated.kazoo_client import Client, connected
     from lab.simulated.network import Latency, SimulatedLink
-    from lab.simulated.replicated_log import SimulatedEnsemble
+    from lab.simulated.zookeeper_server import SimulatedEnsemble
 
     clock.begin(1)
     for number, line in enumerate(sys.stdin):

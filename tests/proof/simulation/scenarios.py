@@ -15,7 +15,7 @@ from app.zookeeper import client as zk
 from lab.simulated import clock
 from lab.simulated.kazoo_client import Client, connected
 from lab.simulated.network import Latency, SimulatedLink
-from lab.simulated.replicated_log import SimulatedEnsemble
+from lab.simulated.zookeeper_server import SimulatedEnsemble
 from proof.simulation.harness import RunSpec, SimulationHarness
 from tests.proof.simulation.playing import answer
 

@@ -33,7 +33,7 @@ def logger(states):
     """Log the znodes and the copies of the configuration. Return the function that logs a state."""
     from app.consistency.eventual import ConfigReplica
     from app.trace import hooks
-    from lab.simulated.replicated_log import SimulatedEnsemble
+    from lab.simulated.zookeeper_server import SimulatedEnsemble
 
     def log(name, state):
         if hooks.tracer is not None:
