@@ -16,8 +16,9 @@ from app.checker.history import Recorder
 from app.consistency.engine.versions import Version, Versioned
 from app.consistency.quorum import Quorum
 from app.demo.nemesis import FAULTS_PER_PLAN, MIN_FAULT_S, InjectionPoints, NemesisKind, NemesisSchedule
-from app.harness.faults import QUORUM_WRITE_POINTS, AllowedFaults, Fault, InjectionPoint, generate_faults
+from app.harness.faults import QUORUM_WRITE_POINTS, AllowedFaults, InjectionPoint, generate_faults
 from app.trace import hooks
+from app.trace.fault_table import Fault
 from app.zookeeper.environment import current_environment
 
 _FAULT_PAUSE_S = (0.3, 1.5)

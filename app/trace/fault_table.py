@@ -9,7 +9,8 @@ The module imports nothing from the project, so that the harness, the checker an
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal
+from enum import StrEnum
+from typing import Literal, Self
 
 
 @dataclass(frozen=True)
@@ -17,6 +18,7 @@ class FaultKind:
     """What a fault does, and how it is described.
 
     Attributes:
+        name: Its name in histories and traces.
         sentence: What happens, with ``{}`` for the target. ``[a|b]`` is "a" for one target, "b" for several.
         ended_by: The words that end the fault, beginning with the one that the simulation records. A fault
             without any happens in an instant.
@@ -26,6 +28,7 @@ class FaultKind:
         meaning: The explanation in a demo's table of injected faults.
     """
 
+    name: str
     sentence: str
     ended_by: tuple[str, ...] = ()
     destroys: tuple[Literal["memory", "disk"], ...] = ()
@@ -41,73 +44,112 @@ _DISK = ("heal", "mend")
 # "heal server" returns a server to service, whatever has happened to it.
 _SERVER = ("heal", "restart", "mend")
 
-# If a target has several faults, the first one in this table gives the label.
-FAULTS: Mapping[str, FaultKind] = {
-    "gone": FaultKind(
+
+class Fault(StrEnum):
+    """A fault. It equals its name in histories and traces. Its target is a participant, a link or a server.
+
+    If a target has several faults, the first one in this list gives the label.
+
+    Attributes:
+        kind: What the fault does.
+    """
+
+    kind: FaultKind
+
+    def __new__(cls, kind: FaultKind) -> Self:
+        fault = str.__new__(cls, kind.name)
+        fault._value_, fault.kind = kind.name, kind
+        return fault
+
+    GONE = FaultKind(
+        "gone",
         "{} [has|have] died or lost [its session|their sessions]",
         ("back", "mend"),
         label="gone",
         blocks=True,
         meaning="a pod died or lost its session, not by injection",
-    ),
-    "lost": FaultKind(
+    )
+    # If the target returns, its disk is empty.
+    LOSS = FaultKind(
+        "lost",
         "{} [crashes|crash] and [loses its disk|lose their disks]",
         _PROCESS,
         ("memory", "disk"),
         "crashed",
         blocks=True,
-    ),
-    "crash": FaultKind(
+    )
+    # The target loses its connections, but keeps its disk.
+    CRASH = FaultKind(
+        "crash",
         "{} [crashes|crash]",
         _PROCESS,
         ("memory",),
         "crashed",
         blocks=True,
         meaning="a participant crashed, and lost its memory",
-    ),
-    "kill": FaultKind("{} [is|are] killed", _PROCESS, ("memory",), "crashed", blocks=True),
-    # An outage also destroys data that was not synced, but a trace records only synced copies.
-    "outage": FaultKind("{} [loses|lose] power", _PROCESS, ("memory",), "crashed", blocks=True),
-    "cut": FaultKind(
+    )
+    # The crash of a server.
+    KILL = FaultKind("kill", "{} [is|are] killed", _PROCESS, ("memory",), "crashed", blocks=True)
+    # Data that was not synced is lost or torn too, but a trace records only synced copies.
+    OUTAGE = FaultKind("outage", "{} [loses|lose] power", _PROCESS, ("memory",), "crashed", blocks=True)
+    # Data in flight is held back, and arrives late.
+    CUT = FaultKind(
+        "cut",
         "A network partition cuts {} off",
         _NETWORK,
         label="cut off",
         blocks=True,
         meaning="a network partition cut off a participant",
-    ),
-    "pause": FaultKind("{} [is|are] paused", ("resume", *_NETWORK), label="paused", blocks=True),
-    "full": FaultKind("The [disk|disks] of {} [is|are] full", _DISK, label="disk full"),
-    "fails": FaultKind("The [disk|disks] of {} [begins|begin] to fail", _DISK, label="disk failing"),
-    "slow": FaultKind(
+    )
+    # The target's connections stay open.
+    PAUSE = FaultKind("pause", "{} [is|are] paused", ("resume", *_NETWORK), label="paused", blocks=True)
+    FULL = FaultKind("full", "The [disk|disks] of {} [is|are] full", _DISK, label="disk full")
+    # The disk occasionally fails an fsync, or corrupts a byte that is read.
+    FAILING = FaultKind("fails", "The [disk|disks] of {} [begins|begin] to fail", _DISK, label="disk failing")
+    SLOW = FaultKind(
+        "slow",
         "The network to {} becomes slow",
         _NETWORK,
         label="slow",
         meaning="the messages of a participant were delayed",
-    ),
-    "partition": FaultKind("A network partition cuts {} off", _NETWORK),
-    "stop": FaultKind("A fault hits {}: stop", _NETWORK),  # its meaning depends on the tool that recorded it
-    "lose": FaultKind("Data of {} is lost"),
-    "damage": FaultKind("A fault hits the stored files: {}"),
-    "expire": FaultKind("The [session|sessions] of {} [expires|expire]"),
-    "invalid": FaultKind("An invalid configuration is written: {}"),
-    "cut link": FaultKind(
-        "The link of {} is cut", _NETWORK, meaning="some clients could not reach most replicas"
-    ),
-    "slow link": FaultKind(
-        "The link of {} becomes slow", _NETWORK, meaning="some clients reached most replicas with a delay"
-    ),
-    "kill server": FaultKind(
-        "ZooKeeper server {} is killed", _SERVER, meaning="a ZooKeeper server was killed"
-    ),
-    "pause server": FaultKind(
-        "ZooKeeper server {} is paused", ("resume", *_SERVER), meaning="a ZooKeeper server was paused"
-    ),
-    "partition server": FaultKind(
+    )
+    # A server is cut off from the other servers, but not from its clients.
+    PARTITION = FaultKind("partition", "A network partition cuts {} off", _NETWORK)
+    # Its meaning depends on the tool that recorded it.
+    STOP = FaultKind("stop", "A fault hits {}: stop", _NETWORK)
+    LOSE = FaultKind("lose", "Data of {} is lost")
+    DAMAGE = FaultKind("damage", "A fault hits the stored files: {}")
+    EXPIRE = FaultKind("expire", "The [session|sessions] of {} [expires|expire]")
+    INVALID = FaultKind("invalid", "An invalid configuration is written: {}")
+    CUT_LINK = FaultKind(
+        "cut link", "The link of {} is cut", _NETWORK, meaning="some clients could not reach most replicas"
+    )
+    SLOW_LINK = FaultKind(
+        "slow link",
+        "The link of {} becomes slow",
+        _NETWORK,
+        meaning="some clients reached most replicas with a delay",
+    )
+    KILL_SERVER = FaultKind(
+        "kill server", "ZooKeeper server {} is killed", _SERVER, meaning="a ZooKeeper server was killed"
+    )
+    PAUSE_SERVER = FaultKind(
+        "pause server",
+        "ZooKeeper server {} is paused",
+        ("resume", *_SERVER),
+        meaning="a ZooKeeper server was paused",
+    )
+    PARTITION_SERVER = FaultKind(
+        "partition server",
         "A network partition cuts ZooKeeper server {} off from the other servers",
         _SERVER,
         meaning="a ZooKeeper server was cut off from the others",
-    ),
-}
+    )
+
+
+FAULTS: Mapping[str, FaultKind] = {fault.kind.name: fault.kind for fault in Fault}
+# The word that a runner records when it ends a fault.
+HEALED_BY: Mapping[str, str] = {name: kind.ended_by[0] for name, kind in FAULTS.items() if kind.ended_by}
 
 # The sentence about each event that ends faults.
 ENDINGS: Mapping[str, str] = {

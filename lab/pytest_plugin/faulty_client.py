@@ -11,7 +11,8 @@ from kazoo.protocol.serialization import Create, Create2, Delete, SetData, Trans
 from kazoo.retry import KazooRetry
 
 from app.checker.history import Recorder
-from app.harness.faults import Fault, PlannedFault
+from app.harness.faults import PlannedFault
+from app.trace.fault_table import Fault
 from lab.pytest_plugin.processes import Process
 from lab.simulated.kazoo_client import Client
 

@@ -19,9 +19,10 @@ from typing import Any, TypeVar
 
 from app.command_hints import packages_remedy
 from app.errors import BadSettingError
-from app.harness.faults import HEALED_BY, SERVER_FAULTS
+from app.harness.faults import SERVER_FAULTS
 from app.project.folders import TOP
 from app.project.shell import quoted, quoted_program
+from app.trace.fault_table import HEALED_BY
 from lab.cleanup_guard import GuardedDirectory
 from lab.console import BAD_USAGE, UNREACHABLE as UNREACHABLE, print_to_stderr, wrap_notice
 from lab.interrupts import Interrupted, Interrupts

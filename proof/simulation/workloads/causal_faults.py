@@ -8,7 +8,8 @@ from itertools import product
 import eventlet
 
 from app.consistency.causal import REPLICAS
-from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults, Fault, log_uniform
+from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults, log_uniform
+from app.trace.fault_table import Fault
 from app.zookeeper import client as zk
 from lab.simulated import clock
 from lab.simulated.replicated_log import LogEntry

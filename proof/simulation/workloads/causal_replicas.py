@@ -10,8 +10,8 @@ from eventlet.event import Event
 from app.consistency.causal import REPLICAS, Replica, State, Write
 from app.errors import InDoubt
 from app.harness.causal_client import replica_name
-from app.harness.faults import Fault
 from app.trace import hooks
+from app.trace.fault_table import Fault
 from app.zookeeper.reconcile import active_errors_of
 from lab.simulated import clock
 from lab.simulated.kazoo_client import Client

@@ -25,7 +25,7 @@ from app.checker.verdict import Verdict
 from app.concurrency import run_all
 from app.consistency import causal
 from app.consistency.causal import REPLICAS, Guarantee, Write
-from app.harness.faults import Fault
+from app.trace.fault_table import Fault
 from app.zookeeper import client as zk, paths
 from lab.simulated.clock import now_s
 from proof.polling import until

@@ -6,7 +6,8 @@ from contextlib import suppress
 import eventlet
 
 from app.consistency.naive_protocols import overwrite
-from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults, Fault
+from app.harness.faults import PARTICIPANT_FAULTS, AllowedFaults
+from app.trace.fault_table import Fault
 from app.zookeeper import client as zk, paths
 from lab.simulated import znode_tree
 from lab.simulated.replicated_log import LogEntry

@@ -12,18 +12,12 @@ import pytest
 
 from app.demo.nemesis import CLIENT_PROCESSES, NemesisKind, NemesisPeriod, NemesisSchedule
 from app.harness import faults
-from app.harness.faults import (
-    HEALED_BY,
-    AllowedFaults,
-    Fault,
-    InjectionPoint,
-    NemesisPlan,
-    generate_faults,
-    injection_point_of,
-)
+from app.harness.faults import AllowedFaults, InjectionPoint, NemesisPlan, generate_faults, injection_point_of
+from app.trace.fault_table import HEALED_BY, Fault
 
+INJECTABLE = (*faults.PARTICIPANT_FAULTS, *faults.SERVER_FAULTS, *faults.DISK_FAULTS)
 POWERS = AllowedFaults(
-    faults=tuple(Fault),
+    faults=INJECTABLE,
     victims=5,
     at_most=2,
     rest_s=(0.1, 0.5),
@@ -45,7 +39,7 @@ def test_orders_are_determined_by_the_seed():
 
 def test_every_fault_and_every_moment_occurs_over_the_seeds():
     given = [order for seed in SEEDS for order in drawn(seed)]
-    assert {order.fault for order in given} == set(Fault)
+    assert {order.fault for order in given} == set(INJECTABLE)
     assert {order.moment for order in given} == set(InjectionPoint)
     assert {victim for order in given for victim in order.victims} == {1, 2, 3, 4, 5}
 
@@ -54,7 +48,7 @@ def test_plans_use_varying_non_empty_subsets_of_the_faults():
     plans = [NemesisPlan.drawn(POWERS, random.Random(seed)) for seed in SEEDS]
     assert all(plan.faults and plan.moments for plan in plans)
     assert len({plan.faults for plan in plans}) > len(SEEDS) / 2
-    assert any(set(plan.faults) != set(Fault) for plan in plans)
+    assert any(set(plan.faults) != set(INJECTABLE) for plan in plans)
 
 
 def test_fault_durations_spread_from_milliseconds_to_seconds():
@@ -75,7 +69,7 @@ def test_an_order_has_distinct_victims_within_the_limit(seed):
 def test_every_victim_is_chosen_once_before_any_is_chosen_again(seed):
     """This makes replicas miss different writes, so a stale replica is never the only one to get the next."""
     choose = random.Random(seed)
-    alone = AllowedFaults(tuple(Fault), 5, 1, (0, 1), (1, 2))
+    alone = AllowedFaults(INJECTABLE, 5, 1, (0, 1), (1, 2))
     turns = [order.victims[0] for order in islice(NemesisPlan.drawn(alone, choose).orders(choose), 20)]
     assert all(sorted(turns[start : start + 5]) == [1, 2, 3, 4, 5] for start in range(0, 20, 5))
 
@@ -97,12 +91,8 @@ def test_a_derived_generator_is_seeded_with_an_integer(monkeypatch):
     assert random.Random(seeds[0]).random() == 0.48435692281856413  # as ever on Linux
 
 
-def test_each_fault_has_a_healing_and_a_kind_of_target():
-    assert (
-        set(HEALED_BY)
-        == set(Fault)
-        == {*faults.PARTICIPANT_FAULTS, *faults.SERVER_FAULTS, *faults.DISK_FAULTS}
-    )
+def test_each_fault_that_a_nemesis_can_inject_has_a_healing():
+    assert set(INJECTABLE) <= HEALED_BY.keys()
 
 
 @pytest.mark.parametrize(

@@ -7,13 +7,12 @@ import pytest
 
 from app.checker.demo_checks import injected_faults
 from app.checker.history import FaultEvent, History
-from app.harness.faults import HEALED_BY, Fault
-from app.trace.fault_table import ENDINGS, FAULTS, active_after, label_of
+from app.trace.fault_table import ENDINGS, FAULTS, HEALED_BY, active_after, label_of
 from app.viewer.replay.run_state import RunState
 from app.viewer.spans import spans
 
 
-@pytest.mark.parametrize("fault", Fault)
+@pytest.mark.parametrize("fault", HEALED_BY)
 def test_a_fault_and_its_end_count_as_one_fault(fault):
     begins, ends = FaultEvent(fault, "node-1", 1), FaultEvent(HEALED_BY[fault], "node-1", 2)
     assert injected_faults(History.of([begins, ends])) == [begins]

@@ -9,8 +9,8 @@ import pytest
 from app.checker.check_all_models import judge_all
 from app.checker.history import History, Recorder
 from app.errors import InDoubt, Unreachable
-from app.harness.faults import Fault
 from app.harness.operation_recording import recorded_read, recorded_write
+from app.trace.fault_table import Fault
 from app.viewer.spans import spans
 from proof.matrix import runner, table
 from proof.matrix.runner import MatrixRow, inject_fault

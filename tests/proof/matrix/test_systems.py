@@ -12,7 +12,7 @@ import pytest
 from app.checker.check_all_models import judge_all
 from app.checker.history import Recorder
 from app.concurrency import run_all
-from app.harness.faults import Fault
+from app.trace.fault_table import Fault
 from proof.matrix.mechanisms import MECHANISMS
 from proof.matrix.runner import WorkloadClients, inject_fault
 from proof.matrix.schedule import CLIENTS, WRITER

@@ -5,7 +5,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from app.harness.faults import AllowedFaults, Fault, PlannedFault
+from app.harness.faults import AllowedFaults, PlannedFault
+from app.trace.fault_table import Fault
 from proof.simulation import fault_injection
 
 
