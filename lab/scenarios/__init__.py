@@ -8,7 +8,8 @@ hub               An event loop in which time stands still, with one clock for e
 sandbox           Installs that loop, the clocks and the randomness while a move runs.
 links             Connections that hold their messages.
 facts             The lines of the output, with the data behind them.
-world             The processes, links, servers and history of one game.
+world             The processes, links, servers and history of one game, as a protocol sees them.
+game_world        Joins a world to its protocol: delivers messages, begins operations and checks the history.
 shared_moves      The moves that all protocols share.
 protocols         One module for each built-in protocol: its participants, its messages and its checker.
 protocol_loading  Loads a protocol with a patch or with a student's solution.

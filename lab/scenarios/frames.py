@@ -3,7 +3,6 @@
 A frame depends on the position and the last moves, and never on the number of a move. Two orders of moves
 that lead to the same position therefore give the same picture. browser/static/board.js has the same types.
 """
-# ruff: noqa: SLF001 (a world's underscored members are for this package, and the others are for protocols)
 
 import re
 from collections.abc import Iterable
@@ -11,9 +10,10 @@ from typing import Any, TypeAlias
 
 from app.checker.history import Operation
 from lab.scenarios.game import Game
+from lab.scenarios.game_world import GameWorld
 from lab.scenarios.links import Message
 from lab.scenarios.protocol import Card
-from lab.scenarios.world import SECOND_NS, World
+from lab.scenarios.world import SECOND_NS
 
 Frame: TypeAlias = dict[str, Any]
 
@@ -29,14 +29,14 @@ def frame(game: Game, *, moves: int = 1, round_trips: bool = False) -> Frame:
         moves: How many of the last moves the frame's ``delivered`` and ``said`` tell about.
         round_trips: Whether the move of a client's request also delivers the reply.
     """
-    world, position = game._world, game.position
-    with game._sandbox.entered():
+    world, position = game.world, game.position
+    with game.sandbox.entered():
         cards = [_card(world, card) for card in _cards(game)]
-        waiting = {} if position.has_failed else world._waiting()
+        waiting = {} if position.has_failed else world.waiting()
     clients = {card["name"] for card in cards if card["role"] == "client"} if round_trips else set()
-    facts = [fact for step in game.steps[max(0, len(game.steps) - moves) :] for fact in step._facts]
+    facts = [fact for step in game.steps[max(0, len(game.steps) - moves) :] for fact in step.facts]
     delivered = [fact for fact in facts if fact.kind == "delivered"]
-    operations = world._protocol.shown(game.history()).operations
+    operations = world.protocol.shown(game.history()).operations
     return {
         "cards": cards,
         "links": _links(world, {card["name"] for card in cards}),
@@ -61,16 +61,16 @@ def _for_the_board(verdict: str) -> str:
 
 def _cards(game: Game) -> Iterable[Card]:
     try:
-        return list(game._world._protocol.cards())
+        return list(game.world.protocol.cards())
     except Exception:
         if not game.position.has_failed:
             raise
         # The code that has failed may also have left data that cannot be described.
-        return game._world._protocol.plain_cards(game.position.state)
+        return game.world.protocol.plain_cards(game.position.state)
 
 
-def _card(world: World, card: Card) -> dict[str, Any]:
-    participant = world._participants.get(card.name)
+def _card(world: GameWorld, card: Card) -> dict[str, Any]:
+    participant = world.participants.get(card.name)
     return {
         "name": card.name,
         "title": card.title,
@@ -87,8 +87,8 @@ def _card(world: World, card: Card) -> dict[str, Any]:
     }
 
 
-def _links(world: World, names: set[str]) -> list[list[str]]:
-    pairs = {(link.owner.name, link.peer) for link in world._links}
+def _links(world: GameWorld, names: set[str]) -> list[list[str]]:
+    pairs = {(link.owner.name, link.peer) for link in world.links}
     return sorted(map(list, {tuple(sorted(pair)) for pair in pairs if set(pair) <= names}))
 
 
@@ -107,7 +107,7 @@ def _is_initial(operation: Operation) -> bool:
     return operation.invoked_ns < SECOND_NS
 
 
-def _history(world: World, operations: list[Operation], game: Game) -> list[dict[str, Any]]:
+def _history(world: GameWorld, operations: list[Operation], game: Game) -> list[dict[str, Any]]:
     """Place each operation between two columns. Two operations share a column only if they are concurrent."""
     moments = sorted(
         [(one.invoked_ns, False) for one in operations]
@@ -122,7 +122,7 @@ def _history(world: World, operations: list[Operation], game: Game) -> list[dict
     placed = [
         {
             "process": one.process,
-            "text": world._protocol.notation(one),
+            "text": world.protocol.notation(one),
             "start": columns[one.invoked_ns, False],
             "end": last if one.returned_ns is None else columns[one.returned_ns, True],
             "state": "running" if one.returned_ns is None else _STATES[one.outcome],

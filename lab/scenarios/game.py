@@ -1,5 +1,4 @@
 """This module provides the game: moves, undo, and the verdict after each move. It does no input or output."""
-# ruff: noqa: SLF001 (a world's underscored members are for this package, and the others are for protocols)
 
 import linecache
 import re
@@ -19,12 +18,13 @@ from lab.scenarios import shared_moves
 from lab.scenarios.errors import BadMove, ScenarioError
 from lab.scenarios.facts import Fact
 from lab.scenarios.first_line import FirstLine
+from lab.scenarios.game_world import GameWorld
 from lab.scenarios.hub import NeverEnds
 from lab.scenarios.protocol_loading import load_code
 from lab.scenarios.sandbox import Sandbox
 from lab.scenarios.scenario_file import MAX_MOVES
 from lab.scenarios.shared_moves import Move
-from lab.scenarios.world import SECOND_NS, World, describe_error
+from lab.scenarios.world import SECOND_NS, describe_error
 
 _CODE_ERRORS = (Exception, NeverEnds, SystemExit)
 _TIMES = re.compile(r"\b(?:at|(?P<after>after)|from (?P<start>\d+\.\d{3}) to) (?P<end>\d+\.\d{3}) s\b")
@@ -49,7 +49,7 @@ class Step:
     verdict: Verdict
     has_failed: bool = False
     unfinished: str = ""
-    _facts: tuple[Fact, ...] = field(default=(), repr=False, compare=False)  # the events, as data
+    facts: tuple[Fact, ...] = field(default=(), repr=False, compare=False)  # the events, as data
 
 
 class Game:
@@ -69,6 +69,8 @@ class Game:
         guarantee: What the player tries to break.
         start: The position before the first move.
         steps: The moves so far.
+        world: The processes and links, for the other modules of this package. An undo replaces it.
+        sandbox: The surroundings that code must enter before it calls into ``world``.
 
     Raises:
         ScenarioError: The first line is invalid, or the code cannot be loaded or started.
@@ -102,20 +104,20 @@ class Game:
         """Return the wording of the waiting messages, the oldest first, by the move that delivers them."""
         if self.position.has_failed:
             return {}
-        with self._sandbox.entered():
-            found = self._world._waiting()
+        with self.sandbox.entered():
+            found = self.world.waiting()
         return {" -> ".join(ends): [one.text for one in messages] for ends, messages in found.items()}
 
     def running(self) -> list[str]:
         """Return the operations that have begun and not ended, such as "A writes blue"."""
-        return [f"{name} {one.activity}" for name, one in self._world._participants.items() if one.activity]
+        return [f"{name} {one.activity}" for name, one in self.world.participants.items() if one.activity]
 
     def legal_moves(self) -> list[Move]:
         """Return the possible moves, without shortcuts, and with one unused value for each kind of write."""
         if self.position.has_failed or len(self.steps) >= MAX_MOVES:
             return []
-        with self._sandbox.entered():
-            return shared_moves.legal_moves(self._world)
+        with self.sandbox.entered():
+            return shared_moves.legal_moves(self.world)
 
     def help(self) -> dict[str, str]:
         """Return an example of each kind of move, with its meaning."""
@@ -123,7 +125,7 @@ class Game:
 
     def history(self) -> History:
         """Return the history so far. Everything in move n has a time between n and n + 1 seconds."""
-        return self._world.recorder.history()
+        return self.world.recorder.history()
 
     # -- Moves --
 
@@ -158,9 +160,9 @@ class Game:
 
     def close(self) -> None:
         """End the game's green threads. Its steps stay available."""
-        with suppress(NeverEnds), self._sandbox.entered():
+        with suppress(NeverEnds), self.sandbox.entered():
             stop_recording()
-            self._sandbox.hub.close()
+            self.sandbox.hub.close()
 
     def trace(self, title: str) -> Trace:
         """Play the moves again while recording them, and return the trace.
@@ -171,12 +173,12 @@ class Game:
         moves = [step.move for step in self.steps]
         self.close()
         self._replay(moves, is_recorded=True)
-        with self._sandbox.entered(), _showing(self._code.sources):
+        with self.sandbox.entered(), _showing(self._code.sources):
             assert hooks.tracer is not None
             tracer = hooks.tracer
             stop_recording()
             tracer.verdict(self.position.verdict, "run")
-            workload, sizes = self._line.protocol, self._world.quorum
+            workload, sizes = self._line.protocol, self.world.quorum
             return build_trace(
                 tracer,
                 title=title,
@@ -188,65 +190,65 @@ class Game:
             )
 
     def _replay(self, moves: list[str], *, is_recorded: bool = False) -> None:
-        self._sandbox = Sandbox(self._solution)
+        self.sandbox = Sandbox(self._solution)
         try:
-            with self._sandbox.entered():
+            with self.sandbox.entered():
                 if is_recorded:
                     start_recording()
-                self._world = World(self._sandbox.hub, self._code.protocol, self._options)
-                self._world._set_up()
+                self.world = GameWorld(self.sandbox.hub, self._code.protocol, self._options)
+                self.world.set_up()
                 if hooks.tracer is not None:
                     hooks.tracer.add("act", title="The moves")
-                self._examples = shared_moves.examples(self._world)
-                self.start = Step("", (), self._world._protocol.state(), self._check())
+                self._examples = shared_moves.examples(self.world)
+                self.start = Step("", (), self.world.protocol.state(), self._check())
         except _CODE_ERRORS as error:
             self.close()
             if isinstance(error, ScenarioError):
                 raise
-            cause = next(iter(self._sandbox.hub.errors), error)
+            cause = next(iter(self.sandbox.hub.errors), error)
             raise ScenarioError(f"the game cannot start: {describe_error(cause, self._solution)}") from error
         self.steps: list[Step] = []
         for move in moves:
             self.steps.append(self._make(move))
 
     def _make(self, move: str) -> Step:
-        world = self._world
-        errors = self._sandbox.hub.errors
+        world = self.world
+        errors = self.sandbox.hub.errors
         state = self.position.state
         try:
-            with self._sandbox.entered():
-                world._begin_move(len(self.steps) + 1)
+            with self.sandbox.entered():
+                world.begin_move(len(self.steps) + 1)
                 shared_moves.make_move(world, move)
                 if not errors:
                     verdict = self._check()
-                    state = world._protocol.state()
+                    state = world.protocol.state()
         except BadMove:
             raise
         except _CODE_ERRORS as error:
             errors.append(error)
         if errors:
             problem = describe_error(errors[0], self._solution)
-            world._say(problem)
+            world.say(problem)
             failed = Verdict("in doubt", f"move {len(self.steps) + 1} could not be finished: {problem}")
-            verdict = failed if world._violation is None else self._check()
-        facts = tuple(world._facts)
-        unfinished = "" if errors else world._unfinished
+            verdict = failed if world.violation is None else self._check()
+        facts = tuple(world.facts)
+        unfinished = "" if errors else world.unfinished
         return Step(move, tuple(map(str, facts)), state, verdict, bool(errors), unfinished, facts)
 
     def _check(self) -> Verdict:
-        verdict = self._world._check()
+        verdict = self.world.check()
         return replace(verdict, sentence=_in_moves(verdict, self.history().start_ns))
 
-    def _compared_facts(self, replicas: Container[str]) -> list[Fact]:
+    def compared_facts(self, replicas: Container[str]) -> list[Fact]:
         """Return what the last move did, what these replicas hold, and which messages wait."""
-        facts = list(self.position._facts)
+        facts = list(self.position.facts)
         if self.position.has_failed:
             return facts
-        with self._sandbox.entered():
-            for name, content in self._world._protocol.compared_state().items():
+        with self.sandbox.entered():
+            for name, content in self.world.protocol.compared_state().items():
                 if name in replicas:
                     facts.append(Fact("state", (name,), content, self.position.state[name]))
-            waiting = self._world._waiting().values()
+            waiting = self.world.waiting().values()
         return facts + [Fact.about("waiting", message) for messages in waiting for message in messages]
 
 

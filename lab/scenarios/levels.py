@@ -2,7 +2,6 @@
 
 A *tap* is what one button of the board plays: a move, or several moves with "; " between them.
 """
-# ruff: noqa: SLF001 (a world's underscored members are for this package, and the others are for protocols)
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -137,7 +136,7 @@ class LevelGame:
             return "lost" if shown["failed"] else "playing"
         if shown["failed"]:
             return "lost"
-        operations = self.game._world._protocol.shown(self.game.history()).operations
+        operations = self.game.world.protocol.shown(self.game.history()).operations
         is_won = True
         for client, wanted in self.level.reads.items():
             own = [one for one in operations if (one.process, one.op) == (client, "read")]
@@ -160,14 +159,14 @@ class LevelGame:
 
         The wording of a quorum client's message does not show this. The key is the sender and the receiver.
         """
-        world = self.game._world
+        world = self.game.world
 
         def is_outdated(write: Any) -> bool:
             znode = world.znode(write.path)
             return znode is not None and getattr(write, "version", -1) not in (-1, znode.version)
 
-        with self.game._sandbox.entered():
-            waiting = world._waiting()
+        with self.game.sandbox.entered():
+            waiting = world.waiting()
         return {ends: [any(map(is_outdated, one.writes)) for one in queue] for ends, queue in waiting.items()}
 
     def _actions(self, shown: Frame) -> Iterator[dict[str, str | None]]:

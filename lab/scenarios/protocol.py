@@ -4,15 +4,13 @@ import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, ClassVar, Literal
+from typing import ClassVar, Literal
 
 from app.checker.history import History, Operation
 from app.checker.verdict import Verdict
 from lab.scenarios.errors import BadMove
 from lab.scenarios.links import Message
-
-if TYPE_CHECKING:
-    from lab.scenarios.world import World
+from lab.scenarios.world import World
 
 _COLOURS = ("blue", "orange", "red", "yellow", "purple", "pink", "brown", "grey", "black", "white")
 _WORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,19}")
@@ -78,7 +76,7 @@ class Protocol(ABC):
     ASSIGNMENTS: ClassVar[Sequence[str]] = ()
     HELP: ClassVar[Mapping[str, str]] = {}
 
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: World) -> None:
         self.world = world
         self._used_values: dict[str, set[str]] = {}  # each with the keys to which it was written
 
@@ -163,7 +161,7 @@ class Protocol(ABC):
 
     def plain_cards(self, state: Mapping[str, str]) -> list[Card]:
         """Return a card in the middle row for each entry of ``state``, and the clients above and below."""
-        names = [name for name in self.world._participants if name not in state]  # noqa: SLF001
+        names = [name for name in self.world.participants if name not in state]
         return [
             *(Card(name, f"Client {name}", 2 if place else 0, "client") for place, name in enumerate(names)),
             *(Card(name, f"Replica {name}", 1, "replica", [text]) for name, text in state.items()),

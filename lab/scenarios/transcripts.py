@@ -130,8 +130,8 @@ def compare(game: Game, variant: str) -> list[str]:
             except BadMove as refusal:
                 lines.append(f'With {second}, move {number} ("{move}") is impossible: {refusal}.')
                 continue
-            ours = game._compared_facts(other.position.state)  # noqa: SLF001
-            theirs = other._compared_facts(game.position.state)  # noqa: SLF001
+            ours = game.compared_facts(other.position.state)
+            theirs = other.compared_facts(game.position.state)
             if ours != theirs and not lines:
                 lines.append(f'{both} first differ in move {number}, "{move}":')
                 lines += _only(first, ours, theirs) + _only(second, theirs, ours)

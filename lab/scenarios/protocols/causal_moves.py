@@ -276,7 +276,7 @@ class CausalProtocol(Protocol):
     def _convergence(self) -> Verdict:
         """Compare all replicas. One that is down keeps its values, so its crash settles no difference."""
         world = self.world
-        fault = world._lasting_fault(_REPLICAS)  # noqa: SLF001
+        fault = world.lasting_fault(_REPLICAS)
         if not (fault or world.is_quiet()):
             return Verdict("held", "the replicas are compared only when no message waits")
         for pair in pairwise(_REPLICAS):
