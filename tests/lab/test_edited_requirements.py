@@ -1,6 +1,5 @@
 """These tests check that `make demo` installs the pinned versions after an addition to requirements.txt."""
 
-import sys
 import zipfile
 
 import pytest
@@ -42,7 +41,7 @@ def test_the_scripts_packages_keep_their_pinned_versions(added, monkeypatch, tmp
     lines = ["--no-index", "--find-links wheels", *(f"{name}==1" for name in prepare.DEMO), added]
     (tmp_path / "requirements.txt").write_text("\n".join(lines), encoding="utf-8")
     monkeypatch.setattr(prepare, "TOP", tmp_path)
-    prepare.create_venv(tmp_path / ".venv", sys.executable, own_pip=False)
+    prepare.create_venv(tmp_path / ".venv")
 
     prepare.install(prepare.python_of(tmp_path / ".venv"), "demo")
 

@@ -5,7 +5,6 @@ The environment and pip are real. pip installs one small wheel, which provides t
 
 import os
 import shutil
-import sys
 import zipfile
 from unittest.mock import Mock
 
@@ -27,8 +26,10 @@ WHEEL = {
 
 @pytest.fixture
 def make_setup(monkeypatch):
-    """Return a function that does what `make setup` does in a folder, but installs nothing."""
-    monkeypatch.setattr(prepare, "install", lambda python, wanted: None)
+    """Return a function that does what `make setup` does in a folder, with that one wheel."""
+    monkeypatch.setattr(
+        prepare, "install", lambda interpreter, wanted: install_wheel(prepare.TOP, interpreter)
+    )
     monkeypatch.setattr(prepare, "missing_modules", lambda python, wanted: "")
 
     def run(top, venv):
@@ -38,16 +39,21 @@ def make_setup(monkeypatch):
     return run
 
 
+def install_wheel(top, interpreter):
+    install = ("--python", interpreter, "install", "--no-index", top / "where-1-py3-none-any.whl")
+    python("-m", "pip", "--isolated", *install, check=True)
+
+
 def create_project(top, venv):
+    """Create a project and its environment, as a user does without make."""
     top.mkdir()
     (top / "app.py").touch()
     (top / "requirements.txt").touch()
     with zipfile.ZipFile(top / "where-1-py3-none-any.whl", "w") as wheel:
         for name, text in WHEEL.items():
             wheel.writestr(name, text)
-    prepare.create_venv(venv, sys.executable, own_pip=False)
-    install = ("--python", prepare.python_of(venv), "install", "--no-index", wheel.filename)
-    python("-m", "pip", "--isolated", *install, check=True)
+    python("-m", "venv", "--without-pip", venv, check=True)
+    install_wheel(top, prepare.python_of(venv))
 
 
 def used_after_activation(venv):
@@ -75,14 +81,40 @@ def test_the_commands_use_the_new_folder(old, new, how, make_setup, tmp_path):
     assert prepare.is_up_to_date(new / ".venv", "all")
 
 
-@pytest.mark.parametrize("name", ["Save $5 a week", 'my `best` "copy"'])
-def test_the_commands_work_in_a_folder_whose_name_a_shell_would_expand(name, make_setup, tmp_path):
-    top = tmp_path / name
+def test_a_users_own_environment_keeps_its_packages(make_setup, tmp_path):
+    top = tmp_path / "Zoé's Course"
     create_project(top, top / ".venv")
-
     make_setup(top, top / ".venv")
+    assert not list(top.glob(".venv/old-packages-*"))
 
-    assert used_after_activation(top / ".venv") == [os.fspath(top / ".venv"), os.fspath(top / "app.py")]
+
+def test_a_users_own_environment_is_installed_again_after_a_move(make_setup, tmp_path):
+    create_project(tmp_path / "old", tmp_path / "old" / ".venv")
+    new = (tmp_path / "old").rename(tmp_path / "new")
+    make_setup(new, new / ".venv")
+    assert used_after_activation(new / ".venv")[0] == os.fspath(new / ".venv")
+
+
+def test_a_copy_keeps_no_command_that_starts_the_original(make_setup, tmp_path, monkeypatch):
+    """The package of that command may belong to a larger set, or the user may have added it."""
+    create_project(tmp_path / "old", tmp_path / "old" / ".venv")
+    new = shutil.copytree(tmp_path / "old", tmp_path / "new", symlinks=True)
+    monkeypatch.setattr(prepare, "install", lambda interpreter, wanted: None)
+    make_setup(new, new / ".venv")
+    assert not (new / ".venv" / "bin" / "where").exists()
+
+
+def test_a_moved_environment_keeps_its_python(make_setup, tmp_path, monkeypatch):
+    create_project(tmp_path / "old", tmp_path / "old" / ".venv")
+    new = (tmp_path / "old").rename(tmp_path / "new")
+    monkeypatch.setattr(prepare, "find_supported_python", lambda: "another Python")
+    make_setup(new, new / ".venv")
+    assert prepare.is_up_to_date(new / ".venv", "all")
+
+
+def test_a_folder_whose_name_a_shell_would_expand_is_installed_once(make_setup, tmp_path):
+    create_project(top := tmp_path / "Save $5 a week", tmp_path / "unused")
+    make_setup(top, top / ".venv")
     assert prepare.is_up_to_date(top / ".venv", "all")
 
 
@@ -119,4 +151,4 @@ def test_make_check_reports_a_moved_environment(make_setup, tmp_path):
     create_project(tmp_path / "course", tmp_path / "old")
     make_setup(tmp_path / "course", tmp_path / "old")
     moved = (tmp_path / "old").rename(tmp_path / "new")
-    assert "paths" in check.check_packages(moved).remedy
+    assert "moved" in check.check_packages(moved).words

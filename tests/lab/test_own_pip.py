@@ -41,15 +41,10 @@ def has_own_pip_after(wanted, venv):
     return str(venv) in ended("sh", "-c", '. "$0" && pip --version', venv / "bin" / "activate").stdout
 
 
-def test_the_scripts_packages_come_with_pip(venv, tmp_path):
-    write_wheel(tmp_path, "pip")
-    assert has_own_pip_after("demo", venv)
-
-
 def test_the_package_source_need_not_have_pip(venv):
     assert has_own_pip_after("demo", venv)
 
 
-def test_an_environment_without_pip_gets_it_with_the_requirements(venv):
-    prepare.create_venv(venv, prepare.find_supported_python(), own_pip=False)
+def test_a_python_without_pip_installs_it_from_ensurepip(venv, monkeypatch):
+    monkeypatch.setattr(prepare, "can_use_outer_pip", lambda python: False)
     assert has_own_pip_after("all", venv)

@@ -12,6 +12,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from queue import Queue
+from unittest.mock import Mock
 
 import pytest
 
@@ -30,15 +31,15 @@ def pip_commands(monkeypatch, tmp_path):
         (tmp_path / name).write_text("kazoo==2.11.0\n")
 
     def complaint(words, sources=None, real=prepare.output_if_failed):
-        if "ensurepip" in words or words[-1] == "pip":
-            return None
         if "pip" not in words:
-            return real([*words, "--without-pip"])
+            return real(words)
         commands.append(words)
         return None
 
     monkeypatch.setattr(prepare, "TOP", tmp_path)
     monkeypatch.setattr(prepare, "output_if_failed", complaint)
+    monkeypatch.setattr(prepare, "pip_for", lambda python: [python, "-m", "pip"])
+    monkeypatch.setattr(prepare, "sources_of", lambda pip: {})
     monkeypatch.setattr(prepare, "missing_modules", lambda python, wanted: "")
     return commands
 
@@ -66,12 +67,26 @@ def test_environment_is_recreated_when_its_python_is_gone(pip_commands, tmp_path
         config = (venv / "pyvenv.cfg").read_text()
         version = ".".join(map(str, sys.version_info[:3]))
         (venv / "pyvenv.cfg").write_text(config.replace(f"version = {version}", "version = 3.10.1"))
-        prepare.stamp(venv, "demo").write_text("Python 3.10\n")
 
     assert prepare.main([str(venv), "demo"]) == 0
     assert "creating it again" in capsys.readouterr().err
     assert prepare.version_of(prepare.python_of(venv)) == HERE
     assert len(pip_commands) == 2
+
+
+def test_a_change_of_the_tools_leaves_the_smaller_sets_installed(pip_commands, tmp_path):
+    prepare.main([str(tmp_path / "venv"), "dev"])
+    (tmp_path / "requirements-dev.txt").write_text("ruff\n")
+    assert [prepare.is_up_to_date(tmp_path / "venv", name) for name in ("all", "dev")] == [True, False]
+
+
+def test_an_interrupted_installation_is_continued(pip_commands, tmp_path, monkeypatch):
+    venv = tmp_path / "venv"
+    with monkeypatch.context() as patch:
+        patch.setattr(prepare, "install", Mock(side_effect=prepare.SetupError("interrupted")))
+        prepare.main([str(venv), "demo"])
+    assert (prepare.main([str(venv), "demo"]), len(pip_commands)) == (0, 1)
+    assert not list(venv.glob("old-packages-*"))
 
 
 @pytest.mark.slow
@@ -99,10 +114,7 @@ def test_pip_is_shared_only_with_the_same_python_version(monkeypatch):
     """3.10 has a pip that ends in a traceback when 3.12 runs it."""
     monkeypatch.setattr(prepare.metadata, "version", lambda name: "23.0.1")
     monkeypatch.setattr(prepare, "version_of", {"its own": HERE, "newer": (3, 99)}.get)
-    assert [prepare.can_use_outer_pip(python, "demo") for python in ("its own", "newer")] == [True, False]
-    assert not prepare.can_use_outer_pip("its own", "all")
-    monkeypatch.setattr(prepare, "find_spec", lambda name: None)
-    assert prepare.can_use_outer_pip("its own", "all")
+    assert [prepare.can_use_outer_pip(python) for python in ("its own", "newer")] == [True, False]
 
 
 @pytest.mark.parametrize(
@@ -119,14 +131,15 @@ def test_advice_depends_on_pips_error(tmp_path, said, remedy):
     python = tmp_path / "bin" / "python"
     python.parent.mkdir()
     python.write_text(
-        f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *) echo '{said}'; exit 1;; esac\n"
+        f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *--version) ;;\n"
+        f"*) echo '{said}'; exit 1;; esac\n"
     )
     python.chmod(0o755)
     result = ended("make", "setup", f"VENV={tmp_path}")
 
     assert result.returncode == 2
     assert remedy in result.stderr
-    assert not prepare.stamp(tmp_path, "all").exists()
+    assert not prepare.read_stamp(tmp_path)
 
 
 @pytest.mark.slow
@@ -191,8 +204,7 @@ def test_stamp_is_not_trusted_when_imports_fail(tmp_path, monkeypatch, capsys):
     assert prepare.main([str(venv), "demo"]) == 2
     assert f"still lacks {' '.join(prepare.DEMO)}" in capsys.readouterr().err
 
-    version = prepare.version_of(prepare.python_of(venv))
-    prepare.stamp(venv, "demo").write_text(prepare.fingerprint(version, "demo"))
+    prepare.write_stamp(venv, ["demo"])
     assert not prepare.is_up_to_date(venv, "demo")
 
 
@@ -210,9 +222,10 @@ def test_supported_python_versions_match_the_makefile():
 
 
 @pytest.mark.parametrize("user_id", [0, 1000])
-def test_the_advice_for_a_missing_venv_module_updates_the_package_lists(user_id, monkeypatch, tmp_path):
+def test_the_advice_for_a_missing_venv_module_updates_the_package_lists(user_id, monkeypatch):
+    monkeypatch.setattr(prepare, "can_use_outer_pip", lambda python: False)
     monkeypatch.setattr(prepare.os, "geteuid", lambda: user_id)
     monkeypatch.setattr(prepare, "output_if_failed", lambda words: ["No module named ensurepip"])
     monkeypatch.setenv(prepare.CONSENT_VARIABLE, "no")
     with pytest.raises(prepare.SetupError, match=r"apt-get update && (sudo )?apt-get install python3"):
-        prepare.create_venv(tmp_path / "venv", sys.executable, own_pip=True)
+        prepare.pip_for(sys.executable)
