@@ -10,12 +10,13 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from app.mapreduce.job_process import JobExecutor
-from app.settings import Settings, WorkerSettings
+from app.settings import Settings
 from app.web.event_publisher import EventPublisher
 from app.web.own_log_stream import LogTail
 from app.web.routes import create_app
 from app.worker import Worker
 from app.worker_session import Role
+from app.worker_settings import WorkerSettings
 
 if TYPE_CHECKING:
     from app.classroom.routes import Classroom

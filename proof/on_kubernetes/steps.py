@@ -144,7 +144,8 @@ def harden(namespace: ClusterNamespace) -> None:
         "kubectl exec zookeeper-0 -- zkCli.sh get /epoch", lambda output: "nsufficient permission" in output
     )
     another = (
-        "import os; from app.cluster.master_label import OwnPod; from app.settings import WorkerSettings; "
+        "import os; from app.cluster.master_label import OwnPod; "
+        "from app.worker_settings import WorkerSettings; "
         "at = WorkerSettings.from_environment(os.environ).kubernetes; "
         "OwnPod('client', at).set_label('role', 'master')"
     )

@@ -7,7 +7,8 @@ from hypothesis import given, strategies as st
 
 from app import settings
 from app.errors import BadSettingError
-from app.settings import DEFAULT_ZK_HOSTS, Settings, WorkerSettings
+from app.settings import DEFAULT_ZK_HOSTS, Settings
+from app.worker_settings import WorkerSettings
 from app.zookeeper import paths
 from tests.commands import python
 
@@ -90,6 +91,18 @@ def test_a_workers_limits_are_given_in_hours_mib_and_seconds(tmp_path, name, tex
     for bad_text in bad:
         with pytest.raises(BadSettingError, match=f"^{name}: "):
             WorkerSettings.from_environment({**folders, name: bad_text})
+
+
+def test_the_common_settings_need_no_package():
+    """`make check` reads them before anything is installed, and pydantic would slow every command's start."""
+    assert "pydantic" not in python("-c", "import sys, app.settings; print(*sys.modules)").stdout.split()
+
+
+def test_an_invalid_number_creates_no_folder(tmp_path):
+    folders = {"SHARED_DIR": str(tmp_path / "shared"), "BACKUP_DIR": str(tmp_path / "backup")}
+    with pytest.raises(BadSettingError, match=r"^MIN_NODES: .* MIN_NODES=5$"):
+        WorkerSettings.from_environment(folders | {"MIN_NODES": "0"})
+    assert not any(tmp_path.iterdir())
 
 
 def test_a_worker_imports_no_classroom_code_by_default():

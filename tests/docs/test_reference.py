@@ -9,8 +9,8 @@ from app.consistency.eventual import INITIAL, parse
 from app.errors import BadSettingError, Malformed
 from app.mapreduce.master.job_list import JobProgress
 from app.mapreduce.records import Manifest
-from app.settings import WorkerSettings
 from app.web.job_json import job_view
+from app.worker_settings import WorkerSettings
 from tests.conftest import ROOT
 
 SETTINGS, API = (
@@ -20,7 +20,7 @@ VARIABLE = r"`[A-Z][A-Z_]+`"
 # These are WSGI keys and options of Python and eventlet, not settings of this project.
 NOT_OURS = re.compile(r"CONTENT_|HTTP_|PATH_INFO|SCRIPT_NAME|PYTHON|EVENTLET_")
 READ = re.compile(
-    r'environ(?:\.get)?[\[(]\s*"([A-Z_]+)"(?!\] = )|(?:environ,|\bnumber\()\s*"([A-Z_]+)"[,)]'
+    r'environ(?:\.get)?[\[(]\s*"([A-Z_]+)"(?!\] = )|(?:environ,|\balias=)\s*"([A-Z_]+)"[,)\n]'
     r'|"([A-Z_]+)"(?: not)? in (?:os\.)?environ|_VARIABLE = "([A-Z_]+)"'
 )
 

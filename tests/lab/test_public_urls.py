@@ -1,12 +1,10 @@
 """These tests check the directions and the accepted host names on machines that forward ports."""
 
-from pathlib import Path
-
 import pytest
 
-from app import settings
-from app.settings import Settings, WorkerSettings
+from app.settings import Settings
 from app.web.allowed_hosts import build_allowed_hosts
+from app.worker_settings import WorkerSettings
 from lab import public_urls
 from tests.commands import ROOT
 
@@ -18,7 +16,7 @@ NAMED_HUB = {**HUB, "JUPYTERHUB_PUBLIC_URL": "https://Hub.example.org:8443/user/
 @pytest.fixture
 def allowed_hosts_for(monkeypatch, tmp_path):
     """Return a function that gives the host names of a lab worker started with an environment."""
-    monkeypatch.setattr(settings, "_writable_folder", lambda name, text: Path(text))
+    monkeypatch.setattr("app.worker_settings._require_writable", lambda name, folder: None)
     monkeypatch.setattr(public_urls, "_CHROMEBOOK", tmp_path / "milestone")
 
     def names(environ):

@@ -10,7 +10,7 @@ from eventlet.event import Event
 
 from app.cluster import master_label
 from app.cluster.master_label import OwnPod, RoleLabel
-from app.settings import KubernetesSettings
+from app.worker_settings import KubernetesSettings
 from app.zookeeper import client as zk
 from tests.conftest import eventually
 

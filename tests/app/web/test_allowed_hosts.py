@@ -1,15 +1,14 @@
 """These tests check which hosts and origins a worker accepts, and the settings for them, without a server."""
 
 import socket
-from pathlib import Path
 
 import pytest
 from hypothesis import given, strategies as st
 
-from app import settings
 from app.errors import BadSettingError
-from app.settings import Settings, WorkerSettings
+from app.settings import Settings
 from app.web.allowed_hosts import ANY_HOST, AllowedHosts, build_allowed_hosts
+from app.worker_settings import WorkerSettings
 
 OURS = AllowedHosts(
     frozenset({"localhost", "zk-app-x2", "lesson.example.org"}), frozenset({"https://lesson.example.org"})
@@ -83,7 +82,7 @@ def test_only_our_page_a_trusted_origin_or_a_program_is_trusted(origin, site, tr
 
 def local(monkeypatch, **environ):
     """Return the worker settings for this environment, without checking that folders are writable."""
-    monkeypatch.setattr(settings, "_writable_folder", lambda name, text: Path(text))
+    monkeypatch.setattr("app.worker_settings._require_writable", lambda name, folder: None)
     return WorkerSettings.from_environment(environ)
 
 

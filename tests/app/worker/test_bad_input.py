@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from app.settings import DEFAULT_MAX_UPLOAD_MIB
+from app.worker_settings import DEFAULT_MAX_UPLOAD_MIB
 from app.zookeeper import paths
 from tests.app.worker.conftest import as_file, is_equalized, noise
 from tests.conftest import until, visit
