@@ -10,7 +10,7 @@ import pytest
 from app.checker.causal_checks import CLAIMED_MODELS, promised_models
 from app.checker.check_all_models import judge_all
 from app.checker.json_lines import read_history
-from app.consistency.causal import FULL
+from app.consistency.causal import ALL_GUARANTEES
 from tests.app.checker import model_oracles as oracle
 from tests.proof.simulation import causal_scenarios
 from tests.proof.simulation.playing import scenes
@@ -25,7 +25,9 @@ CHOICES = ("0123", "none", "0", "1", "2", "3", "123", "023", "013", "012")
 @pytest.fixture(scope="module")
 def scenario_results():
     small = [f"small_histories {positions} {SEEDS}" for positions in CHOICES]
-    return scenes(causal_scenarios, *small, *(f"first_violation_without {n}" for n in range(len(FULL))))
+    return scenes(
+        causal_scenarios, *small, *(f"first_violation_without {n}" for n in range(len(ALL_GUARANTEES)))
+    )
 
 
 def oracle_verdicts(operations):
@@ -54,13 +56,13 @@ def test_the_reference_agrees_on_small_histories(scenario_results, positions):
     assert compared > SEEDS / 2
 
 
-@pytest.mark.parametrize("missing", FULL)
+@pytest.mark.parametrize("missing", ALL_GUARANTEES)
 def test_a_guarantee_that_is_off_is_violated_and_the_others_hold(scenario_results, missing):
-    outcome, lines = scenario_results[f"first_violation_without {FULL.index(missing)}"]
+    outcome, lines = scenario_results[f"first_violation_without {ALL_GUARANTEES.index(missing)}"]
     history = read_history(lines)
     found = judge_all(history, together=True)
     assert outcome == "held"
-    assert [name for name in FULL if found[name].verdict == "violated"] == [missing]
+    assert [name for name in ALL_GUARANTEES if found[name].verdict == "violated"] == [missing]
     witness = [history.operations[index] for index in found[missing].indexes]
     assert oracle_verdicts(witness)[missing] == "violated"
 
