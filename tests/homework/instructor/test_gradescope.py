@@ -1,5 +1,6 @@
 """These tests check the Gradescope archive and results."""
 
+import shutil
 import subprocess
 import zipfile
 
@@ -7,6 +8,7 @@ import pytest
 
 from homework.__main__ import main
 from homework.instructor.gradescope import SETUP, results
+from tests.commands import ROOT
 from tests.homework import ANSWERS
 
 TEST = {"name", "status", "score", "max_score", "output"}
@@ -39,6 +41,12 @@ def test_the_setup_installs_the_package_for_venv_only_if_it_is_missing(has_ensur
     script = f"has_ensurepip={has_ensurepip}{DEBIAN}{until_pip}"
     process = subprocess.run(["bash"], input=script, capture_output=True, text=True, timeout=60, check=False)
     assert (process.returncode, process.stdout.splitlines()) == (0, calls)
+
+
+@pytest.mark.parametrize("folder", ["app/consistency", "lab/scenarios/protocols"])
+def test_a_file_of_the_project_is_not_graded_as_the_solution(folder, tmp_path):
+    shutil.copytree(ROOT / folder, tmp_path / folder)
+    assert results("quorum", tmp_path) == {"score": 0, "output": "Your submission has no file quorum.py."}
 
 
 @pytest.mark.slow
