@@ -37,6 +37,7 @@ class GuardedDirectory:
         """
         # Imported here, because the guard runs this file as a script and cannot import other modules of ours.
         from app.os_support import IS_POSIX, WSL_HINT
+        from app.project.subprocesses import start
         from lab.interrupts import SIGNALS
         from lab.real_servers.ensemble import EnsembleError, UnavailableError
 
@@ -53,12 +54,8 @@ class GuardedDirectory:
         # because a signal that arrived before it has that session would kill it.
         previous_mask = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
         try:
-            self._guard = subprocess.Popen(
-                [sys.executable, "-I", "-S", __file__, str(self.path)],
-                stdin=subprocess.PIPE,
-                start_new_session=True,
-                text=True,
-            )
+            command = [sys.executable, "-I", "-S", __file__, str(self.path)]
+            self._guard = start(command, own_session=True, stdin=subprocess.PIPE, text=True)
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, previous_mask)
         return self
@@ -77,15 +74,11 @@ class GuardedDirectory:
             cwd: Its working directory.
             env: Its environment variables. By default it inherits them.
         """
-        with log.open("ab") as log_file:
-            process = subprocess.Popen(
-                command,
-                cwd=cwd,
-                env=env,
-                stdin=subprocess.DEVNULL,
-                stdout=log_file,
-                stderr=log_file,
-                start_new_session=True,
+        from app.project.subprocesses import start
+
+        with log.open("ab") as out:
+            process = start(
+                command, own_session=True, cwd=cwd, env=env, stdin=subprocess.DEVNULL, stdout=out, stderr=out
             )
         self._tell(f"watch {process.pid}")
         return process

@@ -7,6 +7,7 @@ Every package of the project may import it. It is not an interface for users' pr
     protocols          what belongs to each built-in protocol
     shell              how a command is written for the user's shell
     simulation_errors  how the simulation tells the grader that the machine is at fault
+    subprocesses       how a child process is started and stopped
     text_files         how a file that a person wrote becomes a string
     toml_files         how the course's TOML files are read
 """

@@ -15,6 +15,7 @@ from types import FrameType
 from typing import TextIO
 
 from app.os_support import IS_POSIX
+from app.project.subprocesses import signal_group
 
 RUN_LIMITS = "_HOMEWORK_LIMITS"  # the seconds of blocking and of CPU time in a simulation or a demo
 STOPPED = "The grader has stopped this run. "  # the reason follows
@@ -134,7 +135,7 @@ def limit_run(files: Callable[[], Collection[str]]) -> None:
     def stop(reason: str) -> None:
         os.write(2, f"\n{STOPPED}{reason}\n".encode())
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
-        os.killpg(0, signal.SIGTERM)  # the grader has given the run a session of its own
+        signal_group(0, signal.SIGTERM)  # the grader has given the run a session of its own
         os._exit(1)
 
     def check_cpu() -> None:

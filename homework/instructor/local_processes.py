@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from app.os_support import IS_POSIX
+from app.project import subprocesses
 from homework.instructor.batch_grading import grader_arguments
 from homework.instructor.grading_limits import MAX_OUTPUT_BYTES, MEMORY_LIMIT_BYTES, TIME_LIMIT_S
 from homework.instructor.submissions import Task
@@ -50,7 +51,7 @@ class LocalRunner:
     def __init__(self, project: Path) -> None:
         self._project = project
         self._lock = threading.Lock()
-        self._running: set[subprocess.Popen[bytes]] = set()
+        self._running: set[subprocesses.Child] = set()
         self._is_stopped = False
 
     def run(self, task: Task, secret: str) -> str:
@@ -65,21 +66,21 @@ class LocalRunner:
             with self._lock:
                 if self._is_stopped:
                     return ""
-                process = subprocess.Popen(
+                process = subprocesses.start(
                     [*_WITH_MEMORY_LIMIT, *command] if IS_POSIX else command,
                     cwd=folder,
                     env=os.environ | environment,
                     stdin=subprocess.PIPE,
                     stdout=output,
                     stderr=subprocess.DEVNULL,
-                    start_new_session=True,  # Ctrl-C must not look like a failure of the solution
+                    own_session=True,  # Ctrl-C must not look like a failure of the solution
                 )
                 self._running.add(process)
             try:
                 with suppress(subprocess.TimeoutExpired):
                     process.communicate(os.fsencode(secret) + b"\n", timeout=TIME_LIMIT_S)
             finally:
-                _end(process)
+                subprocesses.stop(process, _EXIT_S)
                 with self._lock:
                     self._running.discard(process)
             output.seek(0)
@@ -91,16 +92,7 @@ class LocalRunner:
             self._is_stopped = True
             running = list(self._running)
         for process in running:
-            _end(process)
-
-
-def _end(process: "subprocess.Popen[bytes]") -> None:
-    process.terminate()
-    try:
-        process.wait(_EXIT_S)
-    except subprocess.TimeoutExpired:
-        process.kill()
-        process.wait(_EXIT_S)
+            subprocesses.stop(process, _EXIT_S)
 
 
 def _copy(files: Mapping[str, Path], folder: Path) -> None:

@@ -7,13 +7,12 @@ And the network between the servers disappears when the supervisor exits.
 """
 
 import signal
-import subprocess
 from collections.abc import Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass
 
+from app.project.subprocesses import Child, stop
 from lab.cleanup_guard import GuardedDirectory
-from lab.interrupts import terminate
 from lab.real_servers import ensemble
 from lab.real_servers.ensemble import Ensemble, EnsembleError, PrintLine, Server, Sleep, free_ports
 from lab.real_servers.java_install import Installation, find_or_install
@@ -72,7 +71,7 @@ class JavaServer(Server):
         self._relays = relays
         class_path = f"{self.directory}:{install.class_path}"
         self._command = [install.java, *ensemble.JVM_FLAGS, "-cp", class_path, MAIN_CLASS, "zoo.cfg"]
-        self._process: subprocess.Popen[bytes] | None = None
+        self._process: Child | None = None
 
     def ended(self) -> bool:
         return self._process is None or self._process.poll() is not None
@@ -83,7 +82,7 @@ class JavaServer(Server):
 
     def end(self, signum: signal.Signals) -> None:
         if self._process is not None:
-            terminate(self._process, signum, signal.SIGKILL, within_s=EXIT_TIMEOUT_S)
+            stop(self._process, EXIT_TIMEOUT_S, [signum])
             self._workdir.forget(self._process.pid)
             self._process = self.pid = None
 

@@ -8,8 +8,10 @@ import time
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryFile
 from zipfile import BadZipFile, ZipFile
 
+from app.project.subprocesses import running
 from lab.prepare import user_agrees_to_run
 from lab.real_servers.ensemble import PrintLine, Sleep, UnavailableError
 
@@ -162,20 +164,16 @@ def _has_supported_server(jars: list[Path]) -> bool:
 def _apt(command: list[str], sleep: Sleep) -> None:
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     deadline = time.monotonic() + INSTALL_S
-    with subprocess.Popen(
-        command,
-        env=environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.PIPE,
-        start_new_session=True,  # Ctrl-C must not reach apt; it is terminated below
-    ) as process:
-        try:
+    with TemporaryFile() as log:
+        # Ctrl-C must not reach apt. It interrupts `sleep`, and apt is then stopped with SIGTERM.
+        with running(
+            command, own_session=True, grace_s=60, env=environment,
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=log,
+        ) as process:  # fmt: skip
             while process.poll() is None and time.monotonic() < deadline:
                 sleep(0.1)
-        finally:
-            process.terminate()  # does nothing if apt has exited
-            _, errors = process.communicate(timeout=60)
+        log.seek(0)
+        errors = log.read()
     if process.returncode != 0:
         last = errors.decode(errors="replace").strip().splitlines()[-1:] or ["no reason given"]
         raise UnavailableError(f"`{' '.join(command)}` failed: {last[0]}")

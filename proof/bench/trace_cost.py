@@ -15,10 +15,12 @@ import subprocess
 import sys
 import tempfile
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from subprocess import DEVNULL
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
+from app.project.subprocesses import Child, running
 from lab.course_modules import TOP, TOURS
 from proof.bench.paired_ratio import paired_ratio
 from proof.bench.sampling import TRACE_OFF_TARGET, TRACE_ON_TARGET, Effort, Measured, TraceCost, median_ms
@@ -82,21 +84,17 @@ def _processor_s(environ: dict[str, str], samples: list[list[str]]) -> list[floa
     """
     command = [sys.executable, "-c", _PROGRAM.format(seed=_SEED)]
     with ExitStack() as closing:
-        processes = []
-        for sample in samples:
-            process = subprocess.Popen(
-                [*command, *sample], cwd=TOP, env=environ, stdout=DEVNULL, stderr=DEVNULL
-            )
-            closing.callback(process.wait)
-            closing.callback(process.kill)
-            processes.append(process)
+        run = partial(
+            running, own_session=False, grace_s=0, cwd=TOP, env=environ, stdout=DEVNULL, stderr=DEVNULL
+        )
+        processes = [closing.enter_context(run([*command, *sample])) for sample in samples]
         try:
             return [_wait_for_processor_s(process) for process in processes]
         except subprocess.SubprocessError as error:
             raise ChildProcessError(f"{Path(samples[0][1]).name} failed or did not finish") from error
 
 
-def _wait_for_processor_s(process: "subprocess.Popen[bytes]") -> float:
+def _wait_for_processor_s(process: Child) -> float:
     """Wait for a child, and return its processor time, which the system adds to the total at that moment."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     if status := process.wait(_SAMPLE_TIMEOUT_S):

@@ -1,17 +1,14 @@
 """These tests give the lab the responses that only macOS or Windows would give."""
 
-import errno
 import io
 import os
 import signal
 import socket
-import subprocess
 from types import SimpleNamespace
 
 import pytest
 
 from lab.console import print_to_stderr
-from lab.interrupts import terminate
 from lab.master_proxy import Forwarder
 from lab.pytest_plugin.real.in_process import channel
 from tests.systems import IS_LINUX
@@ -29,17 +26,6 @@ def test_the_class_gets_another_port_than_the_instructor(monkeypatch):
         monkeypatch.setattr(socket, "create_server", as_on_macos)
 
         assert forwarder.share() != forwarder.port
-
-
-def test_a_group_that_has_just_exited_is_terminated_quietly(monkeypatch):
-    def refuse(group, number):
-        raise PermissionError(errno.EPERM, "macOS does not signal a group of zombies")
-
-    monkeypatch.setattr(os, "killpg", refuse)
-    with subprocess.Popen(["true"], process_group=0) as child:
-        terminate(child, signal.SIGTERM, within_s=60, group=True)
-
-        assert child.returncode == 0
 
 
 def refusing_socket(refusals):

@@ -21,6 +21,7 @@ from eventlet import hubs, patcher
 from eventlet.green import threading
 
 from app.checker.history import Recorder
+from app.project import subprocesses
 from app.project.folders import TOP
 from app.settings import zk_auth
 from app.trace import hooks
@@ -146,13 +147,13 @@ class RealProcess(Process):
         self._pipe: FileIO = FileIO(reading)
         with belonging_to(None), FileIO(writing, "w") as output:  # a started function may be the caller
             self._channel = Channel(settings, handlers)
-            self._child = subprocess.Popen(
+            self._child = subprocesses.start(
                 [sys.executable, program, *map(str, arguments)],
                 env=_environment(variables, self._channel.folder, self._settings),
                 stdin=subprocess.PIPE,  # nobody types
                 stdout=output,
                 stderr=output,
-                start_new_session=True,
+                own_session=True,
             )
             (self._groups / str(self._child.pid)).touch()
             eventlet.spawn(self._await_exit)

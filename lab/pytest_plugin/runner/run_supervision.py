@@ -8,7 +8,6 @@ import os
 import signal
 import warnings
 from collections.abc import Callable
-from contextlib import suppress
 
 # These names keep their meaning when eventlet or the simulation patches the modules.
 from os import close, getpid, waitpid
@@ -16,6 +15,8 @@ from pathlib import Path
 from select import select
 from time import sleep
 from typing import NoReturn
+
+from app.project.subprocesses import signal_group
 
 GROUPS = "process-groups"  # in the run's folder
 _LOOK_S = 0.1
@@ -74,22 +75,15 @@ def _lead_group() -> None:
 def signal_groups(register: Path, number: int) -> None:
     """Send a signal to the groups in the folder ``register``. Forget ended ones, because ids are reused."""
     for file in register.glob("*"):
-        if not _signal_group(int(file.name), number) or number == signal.SIGKILL:
+        if not signal_group(int(file.name), number) or number == signal.SIGKILL:
             file.unlink(missing_ok=True)
 
 
 def _end_group(group: int) -> None:
     """Begin with SIGTERM, after which the tracker of ``multiprocessing`` still frees shared memory."""
-    _signal_group(group, signal.SIGTERM)
+    signal_group(group, signal.SIGTERM)
     for pause_s in _TERMINATION_PAUSES_S:
-        if not _signal_group(group, signal.SIGCONT):
+        if not signal_group(group, signal.SIGCONT):
             return
         sleep(pause_s)
-    _signal_group(group, signal.SIGKILL)
-
-
-def _signal_group(group: int, number: int) -> bool:
-    with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter for a group of zombies
-        os.killpg(group, number)
-        return True
-    return False
+    signal_group(group, signal.SIGKILL)
