@@ -9,8 +9,8 @@ import tracemalloc
 from collections.abc import Callable
 from pathlib import Path
 
-from homework.grading.call_limits import EndlessLoop, limited_calls
 from homework.grading.submission import beside_the_submission
+from lab.call_limits import EndlessLoop, limited_calls
 
 # The first number finds a set while that is still cheap. The second finds even one bit for each element.
 _NUMBERS = (2_000, 400_000)

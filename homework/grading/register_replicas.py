@@ -6,8 +6,8 @@ from types import ModuleType, SimpleNamespace
 from typing import Any
 
 from app.errors import InDoubt, Refused
-from homework.grading.call_limits import EndlessLoop
 from homework.grading.submission import load_submission
+from lab.call_limits import EndlessLoop
 
 NO_RESULT = (InDoubt, Refused)
 _USUAL_ROUND_TRIPS = 30

@@ -164,7 +164,7 @@ def _counting_lines(hub: StillHub, file: str) -> Iterator[None]:
     A call stays suspended between two moves, and a browser's only clock runs on meanwhile. A limit in
     seconds would therefore count the player's thinking.
     """
-    from homework.grading.call_limits import EndlessLoop, limited_calls  # only a solution needs this layer
+    from lab.call_limits import EndlessLoop, limited_calls  # only a solution needs this layer
 
     hub.fatal_errors = (EndlessLoop,)  # Python stops counting after the first, so no other thread may go on
     try:

@@ -12,8 +12,8 @@ from typing import Any, Self
 
 import eventlet
 
-from homework.grading.call_limits import EndlessLoop
 from homework.grading.submission.loader import loaded_files
+from lab.call_limits import EndlessLoop
 
 CLOCKS = tuple(f"{name}{unit}" for name in ("time", "monotonic", "perf_counter") for unit in ("", "_ns"))
 _BEGINNING_NS = 1_500_000_000 * 10**9
