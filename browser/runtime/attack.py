@@ -10,6 +10,7 @@ from typing import Any, NoReturn
 
 from homework.grading.case_runner import function_names
 from homework.grading.counterexamples.search import known_attacks, shortest
+from homework.grading.played_solution import PlayedSolution
 from homework.grading.submission import reference_functions
 from lab.scenarios import BadMove, Level, LevelGame, Position, ScenarioError
 
@@ -49,7 +50,7 @@ class Attack:
             level = Level(**rules)
         else:
             level = Level.of_scenario(*rules) if rules else Level(known_attacks(name)[0][0])
-        live = self._live = LevelGame(level, solution=file)
+        live = self._live = LevelGame(level, solution=PlayedSolution(file))
         with suppress(BadMove):
             live.position(moves)
         return {"guarantee": live.game.guarantee, "moves": list(live.taps), "borrowed": borrowed}

@@ -5,13 +5,20 @@ arguments are those of ``Command.run``.
 """
 
 from collections.abc import Sequence
+from pathlib import Path
 
 
 def play_main(argv: Sequence[str], program: str) -> int:
     """Run the game."""
-    from lab.scenarios.__main__ import main
+    from lab.scenarios.command import main
+    from lab.scenarios.solution import Solution
 
-    return main(argv, program)
+    def as_solution(file: Path) -> Solution:
+        from homework.grading.played_solution import PlayedSolution
+
+        return PlayedSolution(file)
+
+    return main(argv, program, as_solution)
 
 
 def timeline_main(argv: Sequence[str], program: str) -> int:

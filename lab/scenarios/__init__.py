@@ -13,6 +13,7 @@ game_world        Joins a world to its protocol: delivers messages, begins opera
 shared_moves      The moves that all protocols share.
 protocols         One module for each built-in protocol: its participants, its messages and its checker.
 protocol_loading  Loads a protocol with a patch or with a student's solution.
+solution          What a game needs from a student's solution. The grader provides it.
 first_line        The line that chooses the protocol.
 scenario_file     Scenario files.
 game              Moves, undo and the verdict.

@@ -3,7 +3,7 @@
 import argparse
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -17,6 +17,7 @@ from lab.scenarios.game import Game
 from lab.scenarios.interactive import Session
 from lab.scenarios.scenario_file import MAX_MOVES, Scenario
 from lab.scenarios.screen import Screen, advice
+from lab.scenarios.solution import Solution
 from lab.scenarios.transcripts import compare, play_lines, start_game, verdict_line
 
 EXIT_STATUS = {"held": HELD, "violated": VIOLATED, "in doubt": IN_DOUBT}
@@ -73,8 +74,14 @@ def _parser(program: str) -> Parser:
     return parser
 
 
-def main(argv: Sequence[str], program: str = "python -m lab.scenarios") -> int:
-    """Run the command with these arguments, and return its exit status. ``program`` is its name."""
+def main(argv: Sequence[str], program: str, as_solution: Callable[[Path], Solution]) -> int:
+    """Run the command, and return its exit status.
+
+    Args:
+        argv: The arguments.
+        program: The command's name in messages.
+        as_solution: Makes the file of ``--solution`` playable.
+    """
     parser = _parser(program)
     given = parser.parse_args(argv)
     if given.timeline == STANDARD_OUTPUT:
@@ -89,7 +96,10 @@ def main(argv: Sequence[str], program: str = "python -m lab.scenarios") -> int:
             stack.enter_context(require_writable(given.timeline))
             if given.trace != STANDARD_OUTPUT:
                 stack.enter_context(require_writable(given.trace, "--trace"))
-            return _play(given, Screen(sys.stderr if given.trace == STANDARD_OUTPUT else sys.stdout))
+            solution = as_solution(given.solution) if given.solution else None
+            return _play(
+                given, solution, Screen(sys.stderr if given.trace == STANDARD_OUTPUT else sys.stdout)
+            )
     except AppError as error:
         print(f"{program}: {error}", *advice(error), sep="\n", file=sys.stderr)
         return USAGE
@@ -97,18 +107,18 @@ def main(argv: Sequence[str], program: str = "python -m lab.scenarios") -> int:
         return INTERRUPTED
 
 
-def _play(given: argparse.Namespace, screen: Screen) -> int:
-    session = Session(screen, given.variant, given.solution)
+def _play(given: argparse.Namespace, solution: Solution | None, screen: Screen) -> int:
+    session = Session(screen, given.variant, solution)
     if given.file is None:
         game = session.choose_game()
     else:
         scenario = Scenario.read(given.file)
-        game = start_game(scenario, variant=given.variant, solution=given.solution)
+        game = start_game(scenario, variant=given.variant, solution=solution)
     if game is None:
         return HELD
     if given.compare is not None:
         Game(game.first_line, variant=given.compare).close()  # refuse an unknown name before the first move
-    if given.solution is not None and " initial=" in game.first_line:
+    if solution is not None and " initial=" in game.first_line:
         screen.prose(_INITIAL_WRITE)
     if given.file is not None:
         for line, output in play_lines(game, scenario):

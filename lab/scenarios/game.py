@@ -5,7 +5,6 @@ import re
 from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 from typing import Self
 
 from app.checker.history import History, successful_reads
@@ -24,6 +23,7 @@ from lab.scenarios.protocol_loading import load_code
 from lab.scenarios.sandbox import Sandbox
 from lab.scenarios.scenario_file import MAX_MOVES
 from lab.scenarios.shared_moves import Move
+from lab.scenarios.solution import Solution
 from lab.scenarios.world import SECOND_NS, describe_error
 
 _CODE_ERRORS = (Exception, NeverEnds, SystemExit)
@@ -76,14 +76,16 @@ class Game:
         ScenarioError: The first line is invalid, or the code cannot be loaded or started.
     """
 
-    def __init__(self, first_line: str, *, variant: str | None = None, solution: Path | None = None) -> None:
+    def __init__(
+        self, first_line: str, *, variant: str | None = None, solution: Solution | None = None
+    ) -> None:
         line = FirstLine.parse(first_line)
         if solution is not None or variant is not None:
             line = line.with_variant("full" if solution else variant or "")
-        self._line, self._solution = line, str(solution) if solution else None
+        self._line, self._solution = line, str(solution.file) if solution else None
         self._code = load_code(line.protocol, line.given.get("patch") or "", solution)
         self._options = line.options(self._code.protocol.OPTIONS)
-        self.first_line, self.variant = str(line), solution.name if solution else line.variant
+        self.first_line, self.variant = str(line), solution.file.name if solution else line.variant
         self.guarantee = self._code.protocol.GUARANTEE
         self._replay([])
 

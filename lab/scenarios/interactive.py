@@ -11,6 +11,7 @@ from lab.scenarios.first_line import FirstLine
 from lab.scenarios.game import Game
 from lab.scenarios.scenario_file import as_output
 from lab.scenarios.screen import Screen, advice, possible_moves
+from lab.scenarios.solution import Solution
 from lab.scenarios.transcripts import compare, state_line, step_lines, verdict_line
 
 _FIRST_LINES = {
@@ -46,7 +47,7 @@ class Session:
         solution: A student's file, which runs in every game.
     """
 
-    def __init__(self, screen: Screen, variant: str | None, solution: Path | None) -> None:
+    def __init__(self, screen: Screen, variant: str | None, solution: Solution | None) -> None:
         self._screen, self._variant, self._solution = screen, variant, solution
         self._candidates: Callable[[], list[str]] = lambda: list(_FIRST_LINES)
         self._saved: set[Path] = set()

@@ -5,12 +5,12 @@ A *tap* is what one button of the board plays: a move, or several moves with "; 
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any, Literal, Self, TypeAlias
 
 from lab.scenarios.errors import BadMove
 from lab.scenarios.frames import Frame, frame
 from lab.scenarios.game import Game
+from lab.scenarios.solution import Solution
 
 Position: TypeAlias = dict[str, Any]
 Status: TypeAlias = Literal["playing", "won", "lost"]
@@ -71,7 +71,7 @@ class LevelGame:
         ScenarioError: The game cannot start, or a move of the set-up is impossible.
     """
 
-    def __init__(self, level: Level, *, solution: Path | None = None) -> None:
+    def __init__(self, level: Level, *, solution: Solution | None = None) -> None:
         self.level = level
         self.game = Game(level.first_line, solution=solution)
         self.taps: list[str] = []

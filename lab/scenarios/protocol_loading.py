@@ -24,6 +24,7 @@ from lab.scenarios.hub import NeverEnds
 from lab.scenarios.protocol import Protocol
 from lab.scenarios.sandbox import Sandbox
 from lab.scenarios.scenario_file import read_source, read_text
+from lab.scenarios.solution import Solution
 from lab.scenarios.world import describe_error
 from lab.unified_diff import Mismatch, hunks_by_file, patched
 
@@ -62,7 +63,7 @@ def patch_files(protocol: str) -> dict[str, Path]:
     }
 
 
-def load_code(protocol: str, patch: str = "", solution: Path | None = None) -> Code:
+def load_code(protocol: str, patch: str = "", solution: Solution | None = None) -> Code:
     """Load a protocol.
 
     Args:
@@ -89,33 +90,21 @@ def load_code(protocol: str, patch: str = "", solution: Path | None = None) -> C
     return Code(module.PROTOCOL, {str(path): text for path, text in finder.changed.values()})
 
 
-def _with_solution(moves: str, solution: Path, folder: Path | None) -> Code:
+def _with_solution(moves: str, solution: Solution, folder: Path | None) -> Code:
     """Load the module ``moves`` with a solution in place of the reference solution."""
-    from homework.grading import submission  # a higher layer, which only this variant needs
-
-    text = read_source(solution)
-    assignments = {
-        name: submission.load_assignment(name) for name in import_module(moves).PROTOCOL.ASSIGNMENTS
-    }
-    with _loading(file=str(solution)), redirect_stdout(StringIO()):
-        loaded = submission.load_submission(solution)
-    solved = [name for name, one in assignments.items() if vars(loaded).keys() >= set(one.names)]
-    solved = [name for name in solved if name in solution.stem.lower()] or solved
-    if len(solved) != 1:
-        needs = "; ".join(f"{name}.py defines {one.functions}" for name, one in assignments.items())
-        raise ScenarioError(
-            f"{solution} does not solve one assignment of this protocol ({needs or 'it has none'})"
-        )
-    (name,) = solved
-    module, path = _locate(assignments[name].ours, folder)
-    ending = submission.connecting_code(name, str(solution), assignments[name].names)
-    source = f"{_source(module, path)}\n{ending}"
+    file, text = str(solution.file), read_source(solution.file)
+    assignments = import_module(moves).PROTOCOL.ASSIGNMENTS
+    with _loading(file=file), redirect_stdout(StringIO()):
+        loaded = solution.load()
+    replacement = solution.replacement(loaded, assignments)
+    module, path = _locate(replacement.file, folder)
+    source = f"{_source(module, path)}\n{replacement.ending}"
     finder = _ChangedSources({module: (path, source)})
-    with _private_modules(finder, folder, submission.connected_modules(name)), _loading(file=str(solution)):
+    with _private_modules(finder, folder, replacement.modules), _loading(file=file):
         protocol = import_module(moves).PROTOCOL
     if not finder.was_used:
-        raise ScenarioError(f"{solution} would have no effect: import {module} at the top of {moves}.py")
-    return Code(protocol, {str(path): source, str(solution): text})
+        raise ScenarioError(f"{file} would have no effect: import {module} at the top of {moves}.py")
+    return Code(protocol, {str(path): source, file: text})
 
 
 @contextmanager

@@ -25,6 +25,7 @@ from kazoo.handlers import eventlet as kazoo_handler
 from app import exception_hooks
 from app.concurrency import run_all
 from app.trace import hooks
+from lab.call_limits import EndlessLoop, limited_calls
 from lab.scenarios.hub import NeverEnds, StillHub
 from lab.simulated import clock
 
@@ -164,8 +165,6 @@ def _counting_lines(hub: StillHub, file: str) -> Iterator[None]:
     A call stays suspended between two moves, and a browser's only clock runs on meanwhile. A limit in
     seconds would therefore count the player's thinking.
     """
-    from lab.call_limits import EndlessLoop, limited_calls  # only a solution needs this layer
-
     hub.fatal_errors = (EndlessLoop,)  # Python stops counting after the first, so no other thread may go on
     try:
         with limited_calls(Path(file)):

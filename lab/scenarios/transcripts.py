@@ -3,20 +3,20 @@
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path
 
 from app.checker.verdict import Verdict
 from lab.scenarios.errors import BadMove, ScenarioError
 from lab.scenarios.facts import Fact
 from lab.scenarios.game import Game, Step
 from lab.scenarios.scenario_file import Line, Scenario, as_output
+from lab.scenarios.solution import Solution
 
 # A move that delivers more messages than this only counts the rest.
 _MAX_EVENTS = 40
 _VARIANT_NAMES = {"full": "the correct version", "naive": "the naive version"}
 
 
-def start_game(scenario: Scenario, *, variant: str | None = None, solution: Path | None = None) -> Game:
+def start_game(scenario: Scenario, *, variant: str | None = None, solution: Solution | None = None) -> Game:
     """Return the game of a scenario, before its first move. The keywords are those of :class:`Game`.
 
     Raises:
@@ -51,7 +51,7 @@ def play_lines(game: Game, scenario: Scenario) -> Iterator[tuple[Line, list[str]
             return
 
 
-def transcript(scenario: Scenario, *, variant: str | None = None, solution: Path | None = None) -> str:
+def transcript(scenario: Scenario, *, variant: str | None = None, solution: Solution | None = None) -> str:
     """Play a scenario, and return its text with the output of each move and with the verdict.
 
     Args:

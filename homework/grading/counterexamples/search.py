@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+from homework.grading.played_solution import PlayedSolution
 from homework.grading.submission import adapted_functions, load_assignment
 from lab.scenarios import BadMove, Game, ScenarioError
 from proof.model_check.model_checker import PrimaryBackupModel, QuorumModel, search
@@ -188,7 +189,7 @@ def shortest(name: str, file: Path, *, quick: bool = False) -> str:
     with ExitStack() as open_games:
         lines = _shortest_of(
             candidates,
-            lambda line: open_games.enter_context(Game(line, solution=file)),
+            lambda line: open_games.enter_context(Game(line, solution=PlayedSolution(file))),
             0 if quick else _RANDOM_GAMES,
         )
     return "".join(f"{line}\n" for line in lines) if len(lines) <= MAX_MOVES + 1 else ""

@@ -12,6 +12,7 @@ import pytest
 from homework.grading import Assignment, quorum_cases
 from homework.grading.case_runner import load_submission
 from homework.grading.isolated_run import copy_with_submission, replace_reference, run_simulation
+from homework.grading.played_solution import PlayedSolution
 from homework.grading.portability import portability_warnings
 from lab.scenarios import Scenario, transcript
 from tests.commands import ROOT
@@ -65,7 +66,7 @@ def test_the_grader_and_the_game_agree_on_a_solution_in_two_files(layout, tmp_pa
     for rules, verdict in ((quorum_answers.RIGHT, "held"), (NEVER_WRITES_BACK, "violated")):
         file = submitted(layout, rules, tmp_path)
         assert any(complaints("quorum", file)) == (verdict == "violated")
-        assert f"VERDICT {verdict}" in transcript(scenario, solution=file)
+        assert f"VERDICT {verdict}" in transcript(scenario, solution=PlayedSolution(file))
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)

@@ -7,6 +7,7 @@ import shlex
 import pytest
 
 from homework.grading.counterexamples import feedback
+from homework.grading.played_solution import PlayedSolution
 from homework.grading.result import FunctionResult, Result
 from lab.scenarios import Scenario, transcript
 from tests.commands import python
@@ -42,7 +43,7 @@ def test_the_scenario_is_short_and_breaks_the_submission(mistake, tmp_path):
     process = python("-m", "homework.grading.counterexamples.search", name, file)
     scenario = Scenario.parse(json.loads(process.stdout.splitlines()[-1]))
     assert len(scenario.moves) <= 8
-    assert "VERDICT violated" in transcript(scenario, solution=file)
+    assert "VERDICT violated" in transcript(scenario, solution=PlayedSolution(file))
 
 
 def test_the_model_checkers_counterexample_is_confirmed_on_the_real_code(tmp_path):
@@ -54,7 +55,7 @@ def test_the_model_checkers_counterexample_is_confirmed_on_the_real_code(tmp_pat
         "print(search.shortest('quorum', pathlib.Path(sys.argv[1])))"
     )
     scenario = Scenario.parse(python("-c", without_other_sources, file).stdout)
-    assert "VERDICT violated" in transcript(scenario, solution=file)
+    assert "VERDICT violated" in transcript(scenario, solution=PlayedSolution(file))
 
 
 @pytest.mark.slow
@@ -76,7 +77,7 @@ def test_the_last_line_of_json_has_the_scenario(tmp_path):
         "-m", "homework", "register", file, "--json", "--timeline", tmp_path / "replay.html"
     ).stdout
     scenario = Scenario.parse(Result.model_validate_json(output.splitlines()[-1]).scenario)
-    assert "VERDICT violated" in transcript(scenario, solution=file)
+    assert "VERDICT violated" in transcript(scenario, solution=PlayedSolution(file))
 
 
 @pytest.mark.parametrize("statuses", [("passed",), ("wasteful", "passed"), ("failed", "unwritten")])
@@ -92,4 +93,4 @@ def test_a_print_at_exit_does_not_hide_the_scenario(tmp_path):
     answer = register_answers.WRONG["a read only reads"][0]
     file.write_text(f"{answer}\nimport atexit\natexit.register(print, 'done')", encoding="utf-8")
     scenario = Scenario.parse(feedback.find_scenario(result_with("register", "failed"), file))
-    assert "VERDICT violated" in transcript(scenario, solution=file)
+    assert "VERDICT violated" in transcript(scenario, solution=PlayedSolution(file))

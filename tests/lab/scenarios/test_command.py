@@ -10,8 +10,8 @@ import pytest
 
 from app.trace.reader import load_trace
 from app.viewer import replay_data
+from lab.commands.teaching_kit import play_main
 from lab.scenarios import Scenario
-from lab.scenarios.command import main
 from tests.commands import ROOT
 from tests.homework import register_answers
 
@@ -26,7 +26,7 @@ def play(monkeypatch, capsys, tmp_path):
     def run(*arguments, typed=""):
         monkeypatch.setattr(sys, "stdin", io.StringIO(typed))
         try:
-            status = main([*map(str, arguments)], "play")
+            status = play_main([*map(str, arguments)], "play")
         except SystemExit as ending:
             status = ending.code
         return status, "".join(capsys.readouterr())
@@ -138,7 +138,7 @@ def test_ctrl_c_at_the_prompt_keeps_the_game(monkeypatch):
     typed = ["causal naive", "A writes blue at 1", KeyboardInterrupt, "A reads at 2", "quit"]
     monkeypatch.setattr(sys, "stdin", Mock(isatty=lambda: True))
     monkeypatch.setattr("builtins.input", Mock(side_effect=typed))
-    assert main([]) == 1
+    assert play_main([], "play") == 1
 
 
 def test_a_value_that_a_crashed_backup_has_lost_is_found_missing_by_a_check(play):

@@ -9,6 +9,7 @@ import pytest
 
 from app.consistency import quorum
 from homework.grading.find_solution import find_solutions
+from homework.grading.played_solution import PlayedSolution
 from lab.scenarios import BadMove, Game, Scenario, ScenarioError, sandbox, transcript
 from tests.commands import ROOT
 from tests.homework import causal_answers, eventual_answers, pair_answers, quorum_answers, register_answers
@@ -27,7 +28,7 @@ RIGHT = {
 def solution(tmp_path):
     def write(text, name="mine.py"):
         (tmp_path / name).write_text(text, encoding="utf-8")
-        return tmp_path / name
+        return PlayedSolution(tmp_path / name)
 
     return write
 
