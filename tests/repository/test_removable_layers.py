@@ -27,8 +27,8 @@ HISTORY_READERS = {
     f"app/checker/{name}" for name in ("typed_histories", "textbook_*", "edn_reader", "jepsen", "log_lines")
 }
 TOURS = {"app/demo", "app/lesson"}
-# The pytest plugin shares these files with the tours. They give each run its own root znode.
-RUN_ROOT = ("app/demo/__init__.py", "app/harness/run_root.py", "app/demo/waiting.py")
+# The pytest plugin needs these, but a worker does not.
+TEST_TOOLS = {"app/checker", "app/harness", "app/viewer"}
 
 
 def paths_in_contract(contract, key):
@@ -87,14 +87,10 @@ def output_in(copy, *arguments):
 @pytest.fixture(scope="module")
 def scripts_only(tmp_path_factory):
     cluster = paths_in_contract("scripts", "forbidden_modules")
-    copy = copy_without(cluster | teaching_kit(), tmp_path_factory.mktemp("scripts"))
-    (copy / "app" / "demo").mkdir()
-    for file in RUN_ROOT:
-        shutil.copy(TOP / file, copy / file)
-    return copy
+    return copy_without(cluster | teaching_kit(), tmp_path_factory.mktemp("scripts"))
 
 
-@pytest.mark.parametrize("package", ["homework", "proof", "browser", "docs", "app.web"])
+@pytest.mark.parametrize("package", ["homework", "proof", "browser", "docs", "app.demo", "app.web"])
 def test_a_removed_package_cannot_be_imported(package, scripts_only):
     assert f"No module named '{package}'" in run_in(scripts_only, "-c", f"import {package}").stderr
 
@@ -110,8 +106,17 @@ def test_the_tests_of_the_scripts_pass_without_the_cluster_and_the_teaching_kit(
     assert " passed" in output_in(scripts_only, "-m", "pytest", *options, *tests)
 
 
+def test_a_failed_test_has_a_replay_without_the_cluster_and_the_teaching_kit(scripts_only):
+    test = scripts_only / "tests" / "test_failing.py"
+    test.write_text(
+        "def test_it(zookeeper):\n    assert zookeeper.client('a').exists('/x')\n", encoding="utf-8"
+    )
+    process = run_in(scripts_only, "-m", "pytest", "--zookeeper", "simulated", test)
+    assert ".html" in process.stdout, process.stdout + process.stderr
+
+
 def test_the_workers_finish_a_job_without_the_teaching_kit(tmp_path):
-    copy = copy_without(teaching_kit(), tmp_path)
+    copy = copy_without(teaching_kit() | TEST_TOOLS, tmp_path)
     worker = shlex.join(["env", "PYTHONPATH=", "CLASSROOM=0", python_of(copy), "-m", "app"])
     command = ["sh", "-c", f"cd {shlex.quote(str(copy))} && exec {worker}"]
     with (
