@@ -10,6 +10,7 @@ Histories and results:
 
 Checks:
     demo_checks                  the checks that each demo applies to its run
+    causal_checks                the models that the causal protocol claims
     linearizability              linearizability of registers
     linearizability_search       the search for a linearization if values repeat or are compared
     recorded_order               whether a linearization agrees with the recorded order of writes
@@ -33,6 +34,7 @@ History files:
     jepsen                       pairs Jepsen's invocations with their completions
     imported_history             a history with an account of everything else in its file
     initial_value                registers that hold a value before the history starts
+    written_zero                 a read of 0 or false, which may be a written or an initial value
     file_verdict                 the verdict on a file, and what was checked and left out
     command_line                 arguments, input and output that the commands share
 

@@ -1,1 +1,1 @@
-"""This package manages the cluster: membership, leader election, and the workers' part in demo runs."""
+"""This package manages the cluster: membership, leader election, and the roles that follow from them."""

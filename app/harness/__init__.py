@@ -1,1 +1,4 @@
-"""This package injects faults and records operations. The demos, the classroom, lab and proof share it."""
+"""This package has the tools for testing a protocol: it plans faults, records operations and isolates runs.
+
+The tours, the classroom, the pytest plugin and proof share it, so it imports none of them.
+"""

@@ -4,11 +4,13 @@
 protocol playable. ``python -m lab play`` is the command line. docs/guides/scenarios.md describes all four.
 The course site also uses :class:`LevelGame`, which plays a :class:`Level`, and :func:`frame`.
 
+errors            The errors of a scenario and of a move.
 hub               An event loop in which time stands still, with one clock for each process.
 sandbox           Installs that loop, the clocks and the randomness while a move runs.
 links             Connections that hold their messages.
 facts             The lines of the output, with the data behind them.
 world             The processes, links, servers and history of one game, as a protocol sees them.
+protocol          What a protocol must provide so that it can be played.
 game_world        Joins a world to its protocol: delivers messages, begins operations and checks the history.
 shared_moves      The moves that all protocols share.
 protocols         One module for each built-in protocol: its participants, its messages and its checker.
@@ -20,6 +22,7 @@ game              Moves, undo and the verdict.
 frames            A position as the data that the course site's board draws.
 levels            Games with a goal, in which only certain moves are offered.
 transcripts       The output of a scenario, and the comparison of two variants.
+screen            Prints a game to a terminal or a pipe.
 command           The command line.
 interactive       The prompt.
 

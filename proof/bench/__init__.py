@@ -16,11 +16,14 @@ scaling         how the protocols scale: the exponent of a power law, and the bo
 worker_speed    five worker processes: uploads and their scaling, idle cost, and failover
 trace_cost      the processor time that recording a trace adds
 replay_cost     the replay viewer against the plain timeline
+replay_section  the benchmark's section for those measurements
+scenario_cost   a move and an undo of the game
 script_cost     a run of each script
 fixture_cost    the pytest fixture, with the tests in fixture_workloads
 command_timing  the times of a whole command
 defaults        the default number of samples
 sampling        sampling and result types
+paired_ratio    compares paired samples with a target
 cluster         the worker processes and their client
 image_baseline  test images, and the single-process baseline for them
 results         the results as a table and as JSON

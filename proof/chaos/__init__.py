@@ -4,6 +4,7 @@ Five workers and three ZooKeeper servers run under load while a seeded nemesis i
 the histories, results and leftovers are checked.
 
 environment      the workers and their links, the servers, a disk that can be filled, and the search for leaks
+chaos_worker     the ordinary worker, with the additional jobs in chaos_jobs
 workloads        uploads with known results, configuration changes, a primary-backup group
 fault_injection  the two sets of faults
 audit            the final checks, which do not change anything

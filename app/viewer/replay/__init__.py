@@ -8,6 +8,7 @@
     base_view           tells an act step by step, as far as that is the same for every protocol
     quorum_view, primary_backup_view, eventual_view, causal_view
                         choose the lanes and the sentences for one protocol
+    host_faults         finds out how the clients of a quorum notice that a host has failed
     general_view        does the same for a test, and for any other module
     znode_tree          collects the tree of znodes that the general view shows
     znode_choice        chooses the znodes that get a lane in that view

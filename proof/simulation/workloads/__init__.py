@@ -2,7 +2,7 @@
 
 A workload runs a protocol with clients and faults, and checks the result. The module ``NAME_workload``
 defines the workload NAME through its function ``play``. The other modules that begin with NAME hold its
-participants, its faults and its checkers.
+participants, its faults and its checkers. Those of ``pair`` begin with ``primary_backup``.
 """
 
 from pathlib import Path
