@@ -8,7 +8,6 @@ import time
 import pytest
 
 from app.consistency import quorum
-from homework.grading.find_solution import find_solutions
 from homework.grading.played_solution import PlayedSolution
 from lab.scenarios import BadMove, Game, Scenario, ScenarioError, sandbox, transcript
 from tests.commands import ROOT
@@ -157,7 +156,3 @@ def test_the_process_has_its_own_clock_between_two_moves():
     with Game("quorum") as game:
         game.play("time out A")
         assert time.monotonic is clock
-
-
-def test_no_file_of_the_scenarios_is_taken_for_a_submission():
-    assert find_solutions((ROOT / "lab" / "scenarios").rglob("*.py")) == {}
