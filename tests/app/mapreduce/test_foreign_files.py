@@ -20,6 +20,7 @@ FOREIGN = (
     f"uploads/{WEEK_9_ID}",
     f"results/{WEEK_9_ID}_final.png",
     f"jobs/{WEEK_9_ID}.json",
+    f"jobs/{WEEK_9_ID}/chunk_0.npy",
     f"uploads/data.{'0' * 64}",
     "uploads/cat.jpg",
     "uploads/film.mp4.part",
