@@ -2,7 +2,8 @@
 
 The test needs its own process because a process cannot switch back from virtual time. The fixture
 ``zookeeper`` is not used for this, because it starts a second pytest for each file, and refuses the waits of
-the master's threads.
+the master's threads. That second pytest has a fixed hash seed, which makes a user's run repeatable. A fork
+of the current process is faster.
 """
 
 import gc

@@ -1,4 +1,9 @@
-"""This module reads a typed history with each width of a tab that its author may have seen."""
+"""This module reads a typed history with each width of a tab that its author may have seen.
+
+A tab may be four or eight columns wide, or separate the cells of a table. If one width puts every operation
+exactly below a name in the heading, only that width counts. If tabs alone place the operations, an operation
+may reach up to three columns past the tab stop at which a later one begins.
+"""
 
 import re
 from collections.abc import Sequence

@@ -1,5 +1,7 @@
 """This module audits everything that the replicas of the ``causal`` workload store and send.
 
+A history shows a mistake only if a client happens to read the affected key, so the history is not enough.
+
 The audit reads ZooKeeper's transaction log. It calls none of the protocol's decision functions, and it
 represents a set of writes as a set, so that it does not share a mistake with the protocol's vectors.
 """
