@@ -31,6 +31,7 @@ class Mismatch(ValueError):
 def hunks_by_file(diff: str) -> dict[str, list[Hunk]]:
     """Return the hunks of each file, by the file's name. A text that is no unified diff has none."""
     found: dict[str, list[Hunk]] = {}
+    diff = diff.rstrip() + "\n"  # an editor may have added blank lines, or removed the last line feed
     for part in re.split(r"^(?=--- .*\n\+\+\+ )", diff, flags=re.M)[1:]:
         name = part.splitlines()[0].removeprefix("--- ").removeprefix("a/").partition("\t")[0]
         found.setdefault(name, []).extend(map(_hunk, re.split(r"^@@ .*\n", part, flags=re.M)[1:]))

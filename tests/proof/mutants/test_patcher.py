@@ -22,6 +22,15 @@ def test_an_outdated_patch_is_refused_with_a_remedy(tmp_path):
         apply(patch_file(tmp_path / "mine.patch", "module.py", old="EARLIER = 1"), tmp_path)
 
 
+@pytest.mark.parametrize("end", ["", "\n\n\n", "\n \n"])
+def test_the_white_space_at_the_end_of_a_patch_does_not_matter(end, tmp_path):
+    (tmp_path / "module.py").write_text("VALUE = 1\nOTHER = 3\n")
+    patch = patch_file(tmp_path / "mine.patch", "module.py")
+    patch.write_text(patch.read_text().rstrip() + end)
+    apply(patch, tmp_path)
+    assert (tmp_path / "module.py").read_text() == "VALUE = 2\nOTHER = 3\n"
+
+
 @pytest.fixture
 def copy_of_module(tmp_path, monkeypatch):
     def copy(age_s, mode=py_compile.PycInvalidationMode.TIMESTAMP):
