@@ -32,6 +32,9 @@ def patch_threads(is_simulated: bool, sleep: Callable[[float], None]) -> None:
     has_poll = hasattr(select, "poll")  # Windows lacks it
     if is_real:  # an event loop with epoll or kqueue would not survive a fork
         hubs.use_hub("poll" if has_poll else "selects")
+        if has_poll:  # eventlet rounds the timeout down, and so spins for the last millisecond of each timer
+            hub = hubs.get_hub()
+            hub.do_poll = lambda seconds: hub.poll.poll(seconds * 1000)
     queues = {name: getattr(queue, name) for name in ("Queue", "LifoQueue", "PriorityQueue")}
     patcher._green_existing_locks = lambda _: None  # it is slow, and the program has no older locks
     old_selectors = dict(vars(selectors))
