@@ -17,7 +17,7 @@ Each folder is about one kind of process:
   ``process_threads`` pauses and crashes its threads together. It gets its own environment variables from
   ``process_variables``, and a script gets its own modules from ``process_interpreter``.
 - ``real`` runs a started script as a child of the test's process, on real servers. ``real_processes`` pauses
-  and crashes it with signals. ``in_process`` runs inside the child, and reports its requests and errors.
+  and crashes it with signals. ``in_child`` runs inside the child, and reports its requests and errors.
 
 ``simulated_script`` uses the same green threads and clients without pytest, for ``lab run --simulated``.
 """

@@ -16,7 +16,7 @@ from eventlet.green import threading as green_threading
 from greenlet import GreenletExit
 
 from lab.pytest_plugin.imitated import process_threads
-from lab.pytest_plugin.real.in_process.thread_hooks import watch_green_threads, watch_threads
+from lab.pytest_plugin.real.in_child.thread_hooks import watch_green_threads, watch_threads
 
 # The loggers that report an exception in a watch or a callback. A state listener's is caught in listeners.py.
 _LOGGERS = ("kazoo.handlers.eventlet", "kazoo.recipe.watchers", "kazoo.recipe.cache", "concurrent.futures")

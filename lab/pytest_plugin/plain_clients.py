@@ -27,8 +27,8 @@ from app.zookeeper.kazoo_workarounds import auth_options
 from app.zookeeper.tracing import TracedClient, TracedConnection
 from lab.pytest_plugin.imitated import process_threads
 from lab.pytest_plugin.listeners import Listeners
-from lab.pytest_plugin.real.in_process.callbacks import check_callbacks
-from lab.pytest_plugin.real.in_process.clients import confine_chroots
+from lab.pytest_plugin.real.in_child.callbacks import check_callbacks
+from lab.pytest_plugin.real.in_child.clients import confine_chroots
 from lab.pytest_plugin.runner.blocking_calls import BlockingCalls
 from lab.pytest_plugin.runner.green_threads import current_thread
 from lab.simulated.environment import SimulatedEnvironment

@@ -10,7 +10,7 @@ import pytest
 
 from lab.console import print_to_stderr
 from lab.master_proxy import Forwarder
-from lab.pytest_plugin.real.in_process import channel
+from lab.pytest_plugin.real.in_child import channel
 from tests.systems import IS_LINUX
 
 

@@ -1,4 +1,4 @@
-"""This module is the test's end of ``in_process.channel``."""
+"""This module is the test's end of ``in_child.channel``."""
 
 import _socket
 import marshal
@@ -16,7 +16,7 @@ from eventlet import hubs
 from kazoo import security
 from kazoo.protocol import serialization
 
-from lab.pytest_plugin.real.in_process import channel
+from lab.pytest_plugin.real.in_child import channel
 
 _LONGEST_FOLDER = 80  # a socket's path has at most 103 bytes on macOS
 

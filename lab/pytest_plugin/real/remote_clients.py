@@ -1,7 +1,7 @@
 """This module represents the clients of a real process in the test.
 
 The test has a twin of each such client. The twin never connects. It receives the client's requests, replies
-and states from ``in_process.clients``, so that the faults and the replay treat it like any other client.
+and states from ``in_child.clients``, so that the faults and the replay treat it like any other client.
 """
 # ruff: noqa: SLF001 (kazoo keeps the session and the pending requests in private attributes)
 
@@ -20,7 +20,7 @@ from kazoo.protocol.states import KeeperState
 from app.trace import hooks
 from app.zookeeper.tracing import TracedClient, TracedConnection
 from lab.pytest_plugin.faulty_client import FaultyClient
-from lab.pytest_plugin.real.in_process.clients import ROUND_TRIP
+from lab.pytest_plugin.real.in_child.clients import ROUND_TRIP
 
 _LOOK_S = 0.1  # how often a wait for a round trip checks that the client still runs
 

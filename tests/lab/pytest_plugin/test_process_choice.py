@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from lab.pytest_plugin import process_choice
-from lab.pytest_plugin.real.in_process.children import skips_sitecustomize
+from lab.pytest_plugin.real.in_child.children import skips_sitecustomize
 from tests.lab.pytest_plugin.student_folder import new_folder, pytest_process
 
 pytestmark = pytest.mark.skipif(os.name != "posix", reason="Windows has no real processes")
