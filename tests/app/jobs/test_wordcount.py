@@ -10,7 +10,7 @@ from hypothesis import assume, given, strategies as st
 
 from app.jobs import run_locally, wordcount
 from app.jobs.execution.local_run import pieces
-from app.jobs.job import Unusable
+from app.jobs.job import Split, Unusable
 from app.jobs.wordcount import JOB, words
 from tests.commands import python
 
@@ -113,6 +113,17 @@ def test_pieces_have_the_requested_lines_up_to_the_byte_limit(tmp_path, monkeypa
     for chunk_size, lines in ((4, [4, 4, 2]), (1_000, [6, 4])):
         cut = [bytes(piece) for piece in pieces(path, JOB.split(path, tmp_path / "array", chunk_size))]
         assert [piece.count(b"\n") for piece in cut] == lines
+
+
+@given(lines=st.lists(st.text("aé ", max_size=40)), end=st.sampled_from(["", "\n"]), size=st.integers(1, 5))
+def test_another_jobs_pieces_have_whole_lines(tmp_path_factory, lines, end, size):
+    text = "\n".join(["first", *lines]) + end
+    path = put(text, tmp_path_factory.mktemp("cut"))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(wordcount, "MAX_PIECE_BYTES", 16)
+        split = Split(list(wordcount.cut_text(path, size)), {}, in_source=True)
+    found = [line for piece in pieces(path, split) for line in bytes(piece).decode().splitlines()]
+    assert found == text.splitlines()
 
 
 @pytest.mark.parametrize("between", [" ", "。", "\u3000", "—", ",", "\u00a0\u0301"])
