@@ -34,6 +34,18 @@ def _between(minimum: int, maximum: int, convert: Callable[[float], object] = fl
     return PlainValidator(lambda text: convert(_number(text, minimum, maximum)))
 
 
+def _whole(minimum: int, maximum: int, convert: Callable[[int], object] = int) -> PlainValidator:
+    """Return the validator of a whole number. ``convert`` turns that number into the field's value."""
+    return PlainValidator(lambda text: convert(_whole_number(text, minimum, maximum)))
+
+
+def _whole_number(text: str, minimum: int, maximum: int, *example: int) -> int:
+    value = _number(text, minimum, maximum, *example)
+    if not value.is_integer():
+        raise ValueError(f"{text!r} is not a whole number", *example)
+    return int(value)
+
+
 def _number(text: str, minimum: int, maximum: int, *example: int) -> float:
     try:
         value = float(text)
@@ -45,7 +57,7 @@ def _number(text: str, minimum: int, maximum: int, *example: int) -> float:
 
 
 def _bytes(mib: float) -> int:
-    return int(mib) << 20
+    return int(mib * 2**20)
 
 
 def _seconds(hours: float) -> float:
@@ -67,7 +79,7 @@ def _list_of(what: str, fits: re.Pattern[str], example: str) -> PlainValidator:
 
 def _probe_port(text: str, info: ValidationInfo) -> int:
     port = info.data.get("port", DEFAULT_PORT)  # an invalid PORT is reported first
-    if (probe_port := int(_number(text, 1, 65535, port + 1))) == port:
+    if (probe_port := _whole_number(text, 1, 65535, port + 1)) == port:
         raise ValueError(f"{probe_port} must differ from PORT", port + 1)
     return probe_port
 
@@ -79,7 +91,7 @@ def _job_memory_mib() -> int:
     return max(MIN_JOB_MEMORY_MIB, min(left, MAX_JOB_MEMORY_MIB))
 
 
-_Port = Annotated[int, _between(1, 65535, int)]
+_Port = Annotated[int, _whole(1, 65535)]
 _Hosts = Annotated[frozenset[str], _list_of("a host name", _NAME, "lesson.example.org")]
 _Origins = Annotated[frozenset[str], _list_of("http(s)://host[:port]", _ORIGIN, "https://lesson.example.org")]
 
@@ -118,7 +130,7 @@ class WorkerSettings(BaseModel):
     shared_dir: Path = Field(Path("/shared"), alias="SHARED_DIR")
     backup_dir: Path = Field(Path("/backup"), alias="BACKUP_DIR")
     # Five is the size of the course's cluster. With fewer live workers, an upload is refused.
-    min_nodes: Annotated[int, _between(1, 1000, int)] = Field(5, alias="MIN_NODES")
+    min_nodes: Annotated[int, _whole(1, 1000)] = Field(5, alias="MIN_NODES")
     session_timeout_s: Annotated[float, _between(1, 60)] = Field(
         DEFAULT_SESSION_TIMEOUT_S, alias="SESSION_TIMEOUT_S"
     )
@@ -142,7 +154,7 @@ class WorkerSettings(BaseModel):
     upload_timeout_s: Annotated[float, _between(1, 86_400)] = Field(600, alias="UPLOAD_TIMEOUT_S")
     allowed_hosts: _Hosts = Field(frozenset(), alias="ALLOWED_HOSTS", validate_default=False)
     trusted_origins: _Origins = Field(frozenset(), alias="TRUSTED_ORIGINS", validate_default=False)
-    classroom: Annotated[bool, _between(0, 1, bool)] = Field(False, alias="CLASSROOM")
+    classroom: Annotated[bool, _whole(0, 1, bool)] = Field(False, alias="CLASSROOM")
     class_url: Annotated[str, PlainValidator(lambda url: url.rstrip("/"))] = Field("", alias="CLASS_URL")
     machine: str = Field("", alias="NODE_NAME")
     url: str = ""

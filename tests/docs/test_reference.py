@@ -16,12 +16,12 @@ from tests.conftest import ROOT
 SETTINGS, API = (
     (ROOT / "docs/reference" / name).read_text(encoding="utf-8") for name in ("settings.md", "http-api.md")
 )
-VARIABLE = r"`[A-Z][A-Z_]+`"
+VARIABLE = r"`[A-Z][A-Z0-9_]+`"
 # These are WSGI keys and options of Python and eventlet, not settings of this project.
 NOT_OURS = re.compile(r"CONTENT_|HTTP_|PATH_INFO|SCRIPT_NAME|PYTHON|EVENTLET_")
 READ = re.compile(
-    r'environ(?:\.get)?[\[(]\s*"([A-Z_]+)"(?!\] = )|(?:environ,|\balias=)\s*"([A-Z_]+)"[,)\n]'
-    r'|"([A-Z_]+)"(?: not)? in (?:os\.)?environ|_VARIABLE = "([A-Z_]+)"'
+    r'environ(?:\.get)?[\[(]\s*"([A-Z0-9_]+)"(?!\] = )|(?:environ,|\balias=)\s*"([A-Z0-9_]+)"[,)\n]'
+    r'|"([A-Z0-9_]+)"(?: not)? in (?:os\.)?environ|_VARIABLE = "([A-Z0-9_]+)"'
 )
 
 
@@ -59,13 +59,16 @@ def test_the_documented_variables_are_those_that_the_code_reads():
     assert listed <= read
 
 
-@pytest.mark.parametrize(
-    "row", [row for row in rows(SETTINGS, VARIABLE) if row[3:] and re.match(r"[\d,]+ to ", row[3])]
-)
-def test_documented_defaults_and_ranges_match_the_error_message(row, tmp_path):
-    [name], default, limits = quoted(row[:1]), row[2], row[3]
-    if name == "POD_NAME":
-        return
+NUMBERS = [
+    field.alias
+    for field in WorkerSettings.model_fields.values()
+    if field.annotation in (int, float, bool, int | None)
+]
+
+
+@pytest.mark.parametrize("name", NUMBERS)
+def test_documented_defaults_and_ranges_match_the_error_message(name, tmp_path):
+    [(default, limits)] = (row[2:4] for row in rows(SETTINGS, VARIABLE) if row[0] == f"`{name}`" and row[3:])
     given = {
         "SHARED_DIR": tmp_path,
         "BACKUP_DIR": tmp_path,
@@ -74,8 +77,8 @@ def test_documented_defaults_and_ranges_match_the_error_message(row, tmp_path):
     }
     with pytest.raises(BadSettingError) as refused:
         WorkerSettings.from_environment({**given, name: "none"})
-    assert re.search(rf"\b{re.escape(limits)}\b", str(refused.value))
-    assert not default.isdecimal() or re.search(rf"\b{name}={default}\b", str(refused.value))
+    assert f"from {limits};" in str(refused.value)
+    assert not default[0].isdecimal() or str(refused.value).endswith(f"{name}={default.replace(',', '')}")
 
 
 def test_the_shared_configuration_has_the_documented_defaults():
