@@ -6,11 +6,13 @@ from dataclasses import replace
 import pytest
 
 from app.classroom.voting import Ballot
-from app.lesson.questions import QUESTIONS
+from app.lesson.questions import read_questions
 from app.web.error_responses import BadRequest
 from tests.commands import ROOT, python
 
 ADA, BOB = "a" * 16, "b" * 16
+FILES = ("app/lesson/steps_and_questions.toml", "docs/examples/commit/questions.toml")
+QUESTIONS = {name: question for file in FILES for name, question in read_questions(ROOT / file).items()}
 
 
 def test_each_voter_has_one_vote_and_round_two_keeps_the_first_counts():

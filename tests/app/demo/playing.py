@@ -18,6 +18,8 @@ from pathlib import Path
 
 import pytest
 
+from app.demo.__main__ import tour
+from app.demo.options import parse
 from app.demo.result_report import IN_DOUBT
 from app.zookeeper import client as zk, paths
 from tests.commands import surroundings
@@ -33,8 +35,15 @@ SCRIPTS = {
 DEMOS = tuple(SCRIPTS)
 # The demos as parameters of a test that checks shared code. The fast suite runs only the first.
 FIRST_IS_FAST = (DEMOS[0], *(pytest.param(name, marks=pytest.mark.slow) for name in DEMOS[1:]))
-# The number of each demo's last act, which is the workload.
-LAST_ACT = {"easy": 7, "medium": 7, "hard": 9}
+
+
+def _last_act(demo):
+    """Return the number of a tour's last act, which is the workload. Act 1 is the opening."""
+    options = parse([], program=demo, claim="")
+    return 1 + sum(tour(demo).count_acts(options, protocol) for protocol in options.shows)
+
+
+LAST_ACT = {demo: _last_act(demo) for demo in DEMOS}
 # These options run only the correct version's workload. Its number is one lower without the naive act.
 ONLY_THE_LOAD = {demo: ("--protocol", "full", "--acts", str(act - 1)) for demo, act in LAST_ACT.items()}
 # A default run takes half a minute. The timeout allows for a busy machine.

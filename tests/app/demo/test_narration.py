@@ -309,7 +309,7 @@ def read_was_newest(act):
     return [op for op in act.writes if op.key == read.key and op.precedes(read)][-1] == found
 
 
-# For each question, a check that the run's history agrees with the right answer.
+# For each question, a check that the act does what the right answer says. Only a reader can compare the two.
 ANSWERS = {
     "blind": update_was_lost,
     "conditional": lambda act: (
@@ -353,6 +353,7 @@ def test_each_act_ends_as_the_answer_to_its_question_predicts(demo, simulate, tm
         if f": {question['ask']} A " in act.said
     ]
     assert len(asked) == played.stdout.count("Predict: ") >= 5
+    assert {name for name, _ in asked} <= ANSWERS.keys(), "add a check for each new question to ANSWERS"
     assert [name for name, act in asked if not ANSWERS[name](act)] == []
 
 
