@@ -9,4 +9,9 @@ class PreparationError(AppError):
     """The machine has failed or was too slow, so there is no verdict on the code under test.
 
     If a run's process failed before that code began, the message starts with ``CANNOT_PREPARE``.
+
+    Attributes:
+        remedy: What the user should do.
     """
+
+    remedy = "Try again, or use another machine"

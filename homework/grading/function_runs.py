@@ -4,11 +4,18 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from app.project.simulation_errors import PreparationError
 from homework.grading.case_runner import function_names
-from homework.grading.isolated_run import load_assignment, replace_reference
+from homework.grading.isolated_run import is_built_in, load_assignment, replace_reference, restore_reference
 from homework.grading.result import FunctionResult
 from homework.grading.rubric import MAY_GIVE_MORE, Run, remaining_functions
 from homework.grading.submission import has_reference, reference_functions
+
+
+class BrokenModuleError(PreparationError):
+    """A course module's simulation or demo fails with its own reference solution."""
+
+    remedy = "Repair the module, until its demo and its simulation end with VERDICT held"
 
 
 def culprits(functions: Sequence[str], fails: Callable[[Sequence[str]], bool]) -> tuple[str, ...]:
@@ -63,6 +70,9 @@ class FunctionRuns:
 
         Args:
             perform: Runs the simulation or the demo in the copy. It gets the path for a timeline, or None.
+
+        Raises:
+            BrokenModuleError: The run fails without the submission too.
         """
         names, remaining = function_names(self._name), self.remaining()
         own = [function.name for function in self.functions if function.needs_own_functions]
@@ -79,6 +89,12 @@ class FunctionRuns:
             self._timeline = None
         if run.failure and not has_reference(self._name):
             return replace(run, failure=f"{run.failure.rstrip('.')}. {MAY_GIVE_MORE}")
+        if run.failure and not is_built_in(self._name):
+            restore_reference(self._name, self._workdir)
+            if perform(None).failure:  # its text could name a secret seed
+                raise BrokenModuleError(
+                    f"the course module {self._name} fails with its reference solution too"
+                )
         if not run.failure or not can_separate:
             return run
         return replace(run, functions=culprits(remaining, lambda some: bool(run_with(some).failure)))

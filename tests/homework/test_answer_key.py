@@ -6,6 +6,7 @@ from html import unescape
 import pytest
 
 from app.lesson import questions
+from app.project.toml_files import TomlError
 
 QUESTION = '[lease]\nask = "Who?"\nanswers = [["A"], ["B", "If it expired."]]\nwhy = "It lasts."\n'
 
@@ -39,5 +40,5 @@ def test_carriage_returns_end_a_line(tmp_path):
     ],
 )
 def test_a_pasted_character_is_named(tmp_path, text, cause):
-    with pytest.raises(SystemExit, match=cause):
+    with pytest.raises(TomlError, match=cause):
         read(tmp_path, text)

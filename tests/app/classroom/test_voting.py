@@ -47,5 +47,5 @@ def test_a_custom_question_file_is_loaded_and_validated(tmp_path):
     assert "Who has it?" in printed.stdout
     (tmp_path / "questions.toml").write_text(scene, encoding="utf-8")
     refused = python("-m", "app.lesson.questions", cwd=tmp_path, env={**os.environ, "PYTHONPATH": str(ROOT)})
-    assert refused.returncode == 1
+    assert refused.returncode == 2
     assert refused.stderr.endswith("questions.toml: [lease] has no why\n")

@@ -3,6 +3,7 @@
 import pytest
 
 from app.lesson.questions import explain_answers, read_questions
+from app.project.toml_files import TomlError
 
 QUESTION = (
     '[lease]\nask = "Who holds the “lease”?"\nanswers = [["A"], ["B", "If it expired."]]\nwhy = "It lasts."\n'
@@ -31,7 +32,7 @@ def test_a_file_saved_on_windows_gives_the_same_questions(read, encoding):
 
 
 def test_an_unknown_encoding_is_refused(read):
-    with pytest.raises(SystemExit, match="UTF-8"):
+    with pytest.raises(TomlError, match="UTF-8"):
         read(QUESTION, "cp1252")
 
 
@@ -62,5 +63,5 @@ def test_a_fifth_answer_has_a_letter(read):
     ],
 )
 def test_an_invalid_question_is_named_in_one_line(read, text):
-    with pytest.raises(SystemExit, match=r"\A.*\[lease\].*\Z"):
+    with pytest.raises(TomlError, match=r"\A.*\[lease\].*\Z"):
         read(text)

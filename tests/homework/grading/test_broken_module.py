@@ -1,0 +1,28 @@
+"""These tests check that a fault in an instructor's course module costs a student no points."""
+
+import pytest
+
+from app.project.folders import FOR_GRADING
+from proof.mutants import copy_source_tree
+from tests.commands import python, surroundings
+from tests.homework.instructor.test_module_handout import SOLUTION
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "ending"), [("questions.toml", b"# f\xfcr\n"), ("demo_commit.py", b"raise TypeError\n")]
+)
+def test_a_module_that_fails_by_itself_gives_no_score(file, ending, tmp_path):
+    project = copy_source_tree(tmp_path / "project", FOR_GRADING)
+    broken = project / "docs/examples/commit" / file
+    content = broken.read_bytes()
+    broken.unlink()  # the copy may be a link
+    broken.write_bytes(content + ending)
+    (tmp_path / "commit.py").write_text(SOLUTION, encoding="utf-8")
+
+    process = python(
+        "-m", "homework", "commit", str(tmp_path / "commit.py"), cwd=project, env=surroundings("PYTHONPATH")
+    )
+
+    assert (process.returncode, "SCORE" in process.stdout) == (4, False)
+    assert "fails with its reference solution too" in process.stderr
