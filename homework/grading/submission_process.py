@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from app.os_support import IS_POSIX
 from homework.grading.process_limits import BlockingWatch, blocked_message, cpu_message, isolate_process
-from homework.grading.remote import Peer
+from homework.grading.remote import PatchWatch, Peer
 from homework.grading.submission import delegates, loaded_files
 from homework.grading.trial import Trial
 
@@ -49,12 +49,15 @@ class SubmissionProcess:
         file: The submission.
         limits: The limits of the process.
         private: The judge's file descriptors, which the process must not inherit.
+        patches: Tells the process what the test cases patch or seed.
 
     Attributes:
         trial: A proxy for the process's :class:`Trial`. It raises ``Disconnected`` if the process is lost.
     """
 
-    def __init__(self, name: str, file: Path, limits: Limits, private: Collection[int]) -> None:
+    def __init__(
+        self, name: str, file: Path, limits: Limits, private: Collection[int], patches: PatchWatch
+    ) -> None:
         self._limits, self._has_ended = limits, False
         self._connection, theirs = _PROCESSES.Pipe()
         inherited = [*private, self._connection.fileno()] if IS_POSIX else []
@@ -62,7 +65,9 @@ class SubmissionProcess:
         self._process = _PROCESSES.Process(target=_answer_calls, args=arguments)
         self._process.start()
         theirs.close()
-        self.trial, call_function = Peer(self).offered()
+        peer = Peer(self)
+        self.trial, call_function = peer.offered()
+        peer.before_request = partial(patches.pass_on, call_function)
         delegates[:] = [call_function]
 
     def send(self, data: bytes) -> None:

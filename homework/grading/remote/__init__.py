@@ -7,8 +7,10 @@ peer       sends requests and serves those of the other process, so that callbac
 transfer   encodes objects, and keeps both processes' copies of a changed object equal
 copies     says which objects are copied, and takes them apart
 proxies    stands in for every other object, and performs what a proxy asks for
+patches    passes a test case's patches and seeds of the standard library on
 """
 
+from homework.grading.remote.patches import PatchWatch
 from homework.grading.remote.peer import Channel, Disconnected, Peer
 
-__all__ = ["Channel", "Disconnected", "Peer"]
+__all__ = ["Channel", "Disconnected", "PatchWatch", "Peer"]

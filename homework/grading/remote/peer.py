@@ -35,6 +35,9 @@ class Peer:
     Args:
         channel: The connection.
         judges_modules: The names of the modules that the judge has imported, or None in the judge.
+
+    Attributes:
+        before_request: Called before each request that a proxy sends.
     """
 
     def __init__(self, channel: Channel, judges_modules: Collection[str] | None = None) -> None:
@@ -47,6 +50,7 @@ class Peer:
         self._errors: deque[BaseException] = deque(maxlen=4)  # the judge may ask for their tracebacks
         self._on_request: Callable[[], object] = lambda: None
         self._is_broken = False
+        self.before_request: Callable[[], object] = lambda: None
 
     def offer(self, value: object, on_request: Callable[[], object] = lambda: None) -> None:
         """Send the first object, and serve requests until :class:`Disconnected` is raised.
@@ -66,6 +70,7 @@ class Peer:
             return self._reply()
 
     def _request(self, operation: str, target: object, /, *arguments: Any, **keywords: Any) -> Any:
+        self.before_request()
         outer = _swap_hooks(None, None)
         self._hooks = outer if any(outer) else self._hooks
         try:
