@@ -11,7 +11,9 @@ class PreparationError(AppError):
     If a run's process failed before that code began, the message starts with ``CANNOT_PREPARE``.
 
     Attributes:
+        consequence: What the error means for a grade.
         remedy: What the user should do.
     """
 
+    consequence = "This is not a fault of the solution, so there is no score"
     remedy = "Try again, or use another machine"

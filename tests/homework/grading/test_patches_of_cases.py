@@ -8,16 +8,17 @@ from tests.commands import python, surroundings
 from tests.homework.instructor.test_module_handout import SOLUTION
 
 HELPERS = """
-import os, random, sys
+import logging, os, random, sys
 from random import randrange
 def draw(): return randrange(10**9)
 def pick(): return random.choice("ab")
 def echo(): print(input().upper()); print("done", file=sys.stderr)
 class Ledger: pass
+def warn(): logging.warning("late")
 def colour(): return os.environ.get("COLOUR")
 """
 CASES = """
-import contextlib, io, os, random
+import contextlib, io, os, random, unittest
 from random import seed
 from unittest import mock
 
@@ -79,7 +80,19 @@ def test_seeds_streams_and_patches_reach_the_submission(graded):
 def test_cases_that_need_one_process_give_no_score(lines, graded):
     process = graded(lines)
     assert (process.returncode, "SCORE" in process.stdout) == (4, False)
-    assert "fail the reference solution if it runs in another process" in process.stderr
+    assert "fails a test case only if it runs in another process" in process.stderr
+
+
+@pytest.mark.slow
+def test_a_mistake_that_shows_only_in_one_process_costs_points(graded):
+    process = graded("with unittest.TestCase().assertNoLogs(): submission.warn()")
+    assert (process.returncode, "Unexpected logs found" in process.stdout) == (1, True)
+
+
+@pytest.mark.slow
+def test_a_file_that_forges_the_run_in_one_process_gets_no_score(graded):
+    forged = "from homework.grading import case_runner\ncase_runner._worst = lambda _: ('passed', '')"
+    assert graded("pass", forged).returncode == 4
 
 
 @pytest.mark.slow

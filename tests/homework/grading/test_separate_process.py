@@ -173,6 +173,18 @@ def test_an_exception_of_the_submission_has_its_class_and_attributes(load):
     assert (isinstance(caught.value, Refused), caught.value.size) == (True, 3)
 
 
+def test_an_exception_of_the_submission_has_its_methods_properties_and_constants(load):
+    submission = load(
+        "class Full(Exception):\n    code = 507\n    def __init__(self, size): self._size = size\n"
+        "    def __str__(self): return f'{self._size} guests'\n"
+        "    @property\n    def size(self): return self._size\n"
+        "def run(): raise Full(3)"
+    )
+    with pytest.raises(submission.Full, match=r"^3 guests$") as caught:
+        submission.run()
+    assert (caught.value.size, caught.value.code, submission.Full(4).size) == (3, 507, 4)
+
+
 def test_the_submission_can_catch_the_exception_of_a_callback(load):
     submission = load("def run(call):\n    try: call()\n    except OSError as error: return str(error)")
     assert submission.run(mock.Mock(side_effect=OSError(2, "gone"))) == "[Errno 2] gone"
@@ -213,6 +225,7 @@ def test_an_object_that_equals_everything_equals_no_expected_value(expected, loa
         ["return", [0, "class", "this", "s"]],
         ["return", [0, "module", "this"]],
         ["return", [0, "copy", [2, "class", "builtins", "str"]]],
+        ["return", [0, "error class", "E", [["__del__", "method", 1]], [2, "class", "builtins", "OSError"]]],
         ["__call__", [0, "class", "builtins", "list"], None],
         ["raise", 1],
         [],

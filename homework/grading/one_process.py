@@ -1,0 +1,64 @@
+"""This module runs a course module's test cases a second time, in one process with the submission.
+
+Some test cases notice the judge's second process, such as one that reads the submission's log. The run in
+one process is right for any test case, but a submission could forge it. The judge's run cannot be forged.
+A function therefore earns points only if both runs give them.
+
+``python -m homework.grading.one_process NAME FILE CPU_SECONDS BLOCKED_SECONDS`` prints one line of JSON for
+each function, as the judge does.
+"""
+
+import os
+import sys
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+
+from app.project.simulation_errors import PreparationError
+from homework.grading.case_runner import check_functions, function_names, severity
+from homework.grading.process_limits import BlockingWatch, isolate_process
+from homework.grading.result import FunctionResult
+from homework.grading.submission import loaded_files
+
+_FEEDBACK = {"status", "message", "input", "expected", "got"}
+
+
+class OneProcessError(PreparationError):
+    """A function passes a test case only if the two share a process."""
+
+    consequence = "There is no score"
+    remedy = (
+        "Read the solution. Unless it interferes with the grader, change the test cases as "
+        "docs/teaching/course-modules.md says"
+    )
+
+
+def combined(judged: FunctionResult, in_one_process: FunctionResult) -> FunctionResult:
+    """Return the row that counts for a function. It is never better than the judge's.
+
+    Args:
+        judged: The judge's row.
+        in_one_process: The row of the run in one process.
+
+    Raises:
+        OneProcessError: Only the judge has found a mistake, so its test case may be at fault.
+    """
+    if severity(in_one_process) < severity(judged):
+        raise OneProcessError(
+            f"{judged.name} fails a test case only if it runs in another process ({judged.message})"
+        )
+    return judged.model_copy(update=in_one_process.model_dump(include=_FEEDBACK))
+
+
+def main(argv: Sequence[str]) -> None:
+    """Run the test cases for the arguments NAME FILE CPU_SECONDS BLOCKED_SECONDS, and exit."""
+    name, file, cpu_s, blocked_s = argv
+    results = isolate_process(len(function_names(name)) * float(cpu_s))
+    BlockingWatch(float(blocked_s), loaded_files, partial(os._exit, 1)).start()
+    rows = list(check_functions(name, Path(file).resolve()))
+    print(*(row.model_dump_json() for row in rows), sep="\n", file=results, flush=True)
+    os._exit(0)  # do not wait for threads that the submission has started
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
