@@ -1,4 +1,4 @@
-"""This test checks that app/errors.py correctly lists the errors that are defined in other packages."""
+"""These tests check app/errors.py, which also lists the errors that are defined in other packages."""
 
 import importlib
 import pkgutil
@@ -31,3 +31,7 @@ def test_every_error_is_defined_in_errors_py_or_listed_there():
         if kind.__module__.startswith("app.") and kind.__module__ != "app.errors" and kind.__name__[0] != "_"
     }
     assert elsewhere == named
+
+
+def test_in_doubt_has_nothing_to_ask_again_if_a_subclass_skips_its_constructor():
+    assert errors.InDoubt.__new__(errors.InDoubt).ask_again is None
