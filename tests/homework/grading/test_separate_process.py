@@ -185,6 +185,16 @@ def test_an_exception_of_the_submission_has_its_methods_properties_and_constants
     assert (caught.value.size, caught.value.code, submission.Full(4).size) == (3, 507, 4)
 
 
+def test_an_exception_of_the_submission_has_its_cause(load):
+    with pytest.raises(ValueError, match="outer") as caught:
+        load("def run(): raise ValueError('outer') from KeyError(3)").run()
+    assert repr(caught.value.__cause__) == "KeyError(3)"
+
+
+def test_the_submission_can_yield_from_an_iterator_of_the_cases(load):
+    assert [*load("def run(names): yield from names").run(iter("ab"))] == ["a", "b"]
+
+
 def test_the_submission_can_catch_the_exception_of_a_callback(load):
     submission = load("def run(call):\n    try: call()\n    except OSError as error: return str(error)")
     assert submission.run(mock.Mock(side_effect=OSError(2, "gone"))) == "[Errno 2] gone"
