@@ -4,8 +4,9 @@ Some test cases notice the judge's second process, such as one that reads the su
 one process is right for any test case, but a submission could forge it. The judge's run cannot be forged.
 A function therefore earns points only if both runs give them.
 
-``python -m homework.grading.one_process NAME FILE CPU_SECONDS BLOCKED_SECONDS`` prints one line of JSON for
-each function, as the judge does.
+``python -m homework.grading.one_process NAME FILE CPU_SECONDS BLOCKED_SECONDS FATAL...`` prints a
+function's name before it tests that function, and at last one line of JSON for each function. The functions
+FATAL have ended an earlier process, and are not called.
 """
 
 import os
@@ -15,10 +16,11 @@ from functools import partial
 from pathlib import Path
 
 from app.project.simulation_errors import PreparationError
-from homework.grading.case_runner import check_functions, function_names, severity
-from homework.grading.process_limits import BlockingWatch, isolate_process
+from homework.grading.case_runner import rows_of, severity
+from homework.grading.process_limits import BlockingWatch, isolate_process, restart_cpu_limit
 from homework.grading.result import FunctionResult
 from homework.grading.submission import loaded_files
+from homework.grading.trial import Trial
 
 _FEEDBACK = {"status", "message", "input", "expected", "got"}
 
@@ -51,11 +53,12 @@ def combined(judged: FunctionResult, in_one_process: FunctionResult) -> Function
 
 
 def main(argv: Sequence[str]) -> None:
-    """Run the test cases for the arguments NAME FILE CPU_SECONDS BLOCKED_SECONDS, and exit."""
-    name, file, cpu_s, blocked_s = argv
-    results = isolate_process(len(function_names(name)) * float(cpu_s))
+    """Run the test cases for the arguments NAME FILE CPU_SECONDS BLOCKED_SECONDS FATAL..., and exit."""
+    name, file, cpu_s, blocked_s, *fatal = argv
+    results = isolate_process(float(cpu_s))
     BlockingWatch(float(blocked_s), loaded_files, partial(os._exit, 1)).start()
-    rows = list(check_functions(name, Path(file).resolve()))
+    trial = Trial(name, Path(file).resolve(), partial(restart_cpu_limit, float(cpu_s)))
+    rows = rows_of(name, trial, lambda: None, fatal, partial(print, file=results, flush=True))
     print(*(row.model_dump_json() for row in rows), sep="\n", file=results, flush=True)
     os._exit(0)  # do not wait for threads that the submission has started
 

@@ -57,6 +57,12 @@ def isolate_process(seconds: float) -> TextIO:
     return results
 
 
+def restart_cpu_limit(seconds: float) -> None:
+    """Let this process use so many more seconds of CPU time before it is killed."""
+    if IS_POSIX:
+        signal.setitimer(signal.ITIMER_PROF, seconds)
+
+
 def hide_process() -> None:
     """On Linux, keep the user's other processes from opening this one's files and memory through /proc."""
     if sys.platform == "linux":

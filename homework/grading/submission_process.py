@@ -14,7 +14,13 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from app.os_support import IS_POSIX
-from homework.grading.process_limits import BlockingWatch, blocked_message, cpu_message, isolate_process
+from homework.grading.process_limits import (
+    BlockingWatch,
+    blocked_message,
+    cpu_message,
+    isolate_process,
+    restart_cpu_limit,
+)
 from homework.grading.remote import PatchWatch, Peer
 from homework.grading.submission import delegates, loaded_files
 from homework.grading.trial import Trial
@@ -132,10 +138,6 @@ class _ToTheJudge:
         if not self._requests % _REFUND_EVERY:
             _refund(_REFUND_EVERY * _REQUEST_S)
 
-    def restart_cpu_limit(self) -> None:
-        if IS_POSIX:
-            signal.setitimer(signal.ITIMER_PROF, self._limits.cpu_s)
-
 
 def _refund(seconds: float) -> None:
     if IS_POSIX:
@@ -165,6 +167,6 @@ def _answer_calls(
     isolate_process(limits.cpu_s).close()
     channel = _ToTheJudge(connection, limits)
     with suppress(BaseException):  # the judge is gone, or a result cannot be sent
-        trial = Trial(name, file, channel.restart_cpu_limit)
+        trial = Trial(name, file, partial(restart_cpu_limit, limits.cpu_s))
         Peer(channel, modules).offer((trial, _call_function), channel.count_request)
     os._exit(1)  # do not wait for threads that the submission has started

@@ -90,6 +90,13 @@ def test_a_mistake_that_shows_only_in_one_process_costs_points(graded):
 
 
 @pytest.mark.slow
+def test_such_a_mistake_counts_although_another_function_ends_the_process(graded):
+    solution = f"{SOLUTION}\ndef successor(states): os._exit(1)"
+    process = graded("with unittest.TestCase().assertNoLogs(): submission.warn()", solution)
+    assert "SCORE 0 of 100" in process.stdout
+
+
+@pytest.mark.slow
 def test_a_file_that_forges_the_run_in_one_process_gets_no_score(graded):
     forged = "from homework.grading import case_runner\ncase_runner._worst = lambda _: ('passed', '')"
     assert graded("pass", forged).returncode == 4
