@@ -7,7 +7,7 @@ import pytest
 from tests.commands import ROOT, ended
 from tests.prerequisites import require_program
 
-LAST_RELEASE, COMMIT = "18.6", "39deed29"
+LAST_RELEASE, COMMIT = "19.0", "f693be41"
 
 
 def extract_release(folder, *paths):
