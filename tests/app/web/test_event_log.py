@@ -1,6 +1,8 @@
 """These tests check the times of the events on the page's strip, also across a change of master."""
 
 from functools import partial
+from pathlib import Path
+from shutil import rmtree
 from unittest.mock import MagicMock
 
 import pytest
@@ -130,3 +132,60 @@ def test_the_next_master_shows_only_the_last_two_minutes(event_log, tmp_path, mo
 def test_a_torn_file_gives_an_empty_event_log(tmp_path):
     (tmp_path / "page.json").write_text('{"events": {', encoding="utf-8")
     assert EventLog(tmp_path / "page.json", lambda key: None).view == []
+
+
+class Terms:
+    """Opens the event log for one master after another."""
+
+    def __init__(self, folder):
+        self.file, self.epoch = folder / "page.json", 0
+
+    def begin(self):
+        self.epoch = epoch = self.epoch + 1
+        return EventLog(self.file, print, lambda: self.epoch == epoch)
+
+    def save(self, event_log, step):
+        event_log.kept["step"] = step
+        event_log.save(at_once=True)
+
+
+def test_a_former_master_saves_nothing(tmp_path):
+    terms = Terms(tmp_path)
+    former = terms.begin()
+    terms.save(terms.begin(), 4)
+
+    former.kept["step"] = 1
+
+    assert not former.settle()
+    assert terms.begin().kept["step"] == 4
+
+
+def test_a_master_that_is_paused_just_before_its_rename_saves_nothing(tmp_path, monkeypatch):
+    terms = Terms(tmp_path)
+    former, rename = terms.begin(), Path.replace
+
+    def pause_and_rename(part, file):
+        monkeypatch.setattr(Path, "replace", rename)
+        terms.save(terms.begin(), 4)
+        rename(part, file)
+
+    monkeypatch.setattr(module.tpool, "execute", lambda call, *given, **named: call(*given, **named))
+    monkeypatch.setattr(Path, "replace", pause_and_rename)
+    terms.save(former, 1)
+
+    assert terms.begin().kept["step"] == 4
+
+
+def test_a_former_master_that_opens_the_log_late_does_not_stop_its_successor(tmp_path):
+    answers = [True]  # the successor is then cut off from ZooKeeper
+    successor = EventLog(tmp_path / "page.json", print, lambda: bool(answers and answers.pop()))
+
+    late = EventLog(tmp_path / "page.json", print, lambda: False)
+
+    assert (late.settle(), successor.settle()) == (False, True)
+
+
+def test_the_master_saves_again_after_the_volume_was_emptied(event_log, tmp_path):
+    rmtree(tmp_path)
+
+    assert event_log.settle()
