@@ -14,8 +14,6 @@ from pathlib import Path
 from eventlet import tpool
 from eventlet.semaphore import Semaphore
 
-from app.errors import NotMaster
-
 
 class WriteFence:
     """One master's right to replace files on the shared volume.
@@ -49,10 +47,13 @@ class WriteFence:
             self._folder = folder
         return leads
 
+    @property
+    def is_held(self) -> bool:
+        """Whether this master has taken the right, and no successor has taken it since."""
+        return self._folder.exists()
+
     def replace(self, file: Path, text: str) -> None:
-        """Replace ``file`` atomically by ``text``. Raises NotMaster or OSError if nothing was changed."""
-        if not self.hold():
-            raise NotMaster("this worker is no longer the master, or cannot write to the shared volume")
+        """Replace ``file`` atomically by ``text``. Blocks, and raises OSError if the right is not held."""
         part = self._folder / file.name
-        tpool.execute(part.write_text, text, "utf-8")
-        tpool.execute(part.replace, file)
+        part.write_text(text, "utf-8")
+        part.replace(file)
