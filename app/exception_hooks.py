@@ -2,7 +2,8 @@
 
 The simulation, the demos, a worker in a demo, and the games of ``make play`` all use it. An exception is
 *unexpected* if it ends a thread, a watch or a callback, or if a catch-all logs it with its traceback. It is
-not unexpected if a fault or the protocol raises it on purpose, or if a caller of ``wait`` receives it.
+not unexpected if a fault or the protocol raises it on purpose, or if a caller of ``wait`` receives it. The
+log calls of a homework solution are no catch-alls.
 """
 
 import errno
@@ -13,7 +14,7 @@ import traceback
 from collections.abc import Callable
 from functools import partialmethod
 from pathlib import Path
-from types import SimpleNamespace
+from types import FrameType, SimpleNamespace
 from typing import Any
 
 from eventlet import greenpool, greenthread, queue
@@ -70,6 +71,13 @@ def _is_library(file: Path) -> bool:
     return (in_package or is_standard) and not file.is_relative_to(TOP / "app")
 
 
+def _is_logged_by_solution(frame: FrameType) -> bool:
+    """Return whether a log call is in a module that the grader's ``StudentLoader`` has loaded."""
+    while frame.f_back and frame.f_globals is vars(logging):
+        frame = frame.f_back
+    return hasattr(getattr(frame.f_globals.get("__spec__"), "loader", None), "loads_a_solution")
+
+
 def replacements(note: Callable[[BaseException], bool]) -> dict[tuple[Any, str], Any]:
     """Return a replacement for everything that only prints an exception, by its owner and its name.
 
@@ -93,7 +101,8 @@ def replacements(note: Callable[[BaseException], bool]) -> dict[tuple[Any, str],
     def noting_log(write: Callable[..., None]) -> Callable[..., None]:
         def method(*arguments: Any, exc_info: Any = None, stacklevel: int = 1, **options: Any) -> None:
             error = exc_info[1] if isinstance(exc_info, tuple) else exc_info
-            if error and (error := error if isinstance(error, BaseException) else sys.exception()):
+            error = sys.exception() if error and not isinstance(error, BaseException) else error
+            if error and not _is_logged_by_solution(sys._getframe(1)):  # noqa: SLF001 (it is documented)
                 note(error)
             write(*arguments, exc_info=exc_info, stacklevel=stacklevel + 1, **options)
 
