@@ -6,6 +6,14 @@ from app.classroom.round_history import MAX_OPERATIONS, Round, RoundHistory
 from app.consistency.engine.versions import Version, Versioned
 from app.errors import InDoubt
 from app.web.error_responses import BadRequest
+from app.web.write_fence import WriteFence
+
+
+def opened(file):
+    """Return the history that a new master reads from the file."""
+    fence = WriteFence(file.parent, lambda: True)
+    fence.hold()
+    return RoundHistory(file, fence)
 
 
 def held(value):
@@ -21,28 +29,28 @@ def read(ledger, value):
 
 
 def test_the_next_master_checks_the_former_masters_history(tmp_path):
-    former = RoundHistory(tmp_path / "round")
+    former = opened(tmp_path / "round")
     write(former, "a-1")
     write(former, "b-2")
 
-    following = RoundHistory(tmp_path / "round")
+    following = opened(tmp_path / "round")
 
     assert following.judge()["full"].sentence == "no violation so far: 2 operations, 0 faults"
     assert following.last_number == 2
     read(following, "a-1")
     assert following.judge()["full"].outcome == "violated"
-    assert RoundHistory(tmp_path / "round").judge()["full"].outcome == "violated"
+    assert opened(tmp_path / "round").judge()["full"].outcome == "violated"
 
 
 def test_a_write_interrupted_by_the_masters_crash_may_be_read(tmp_path):
-    dying = RoundHistory(tmp_path / "round")
+    dying = opened(tmp_path / "round")
 
     def die():
         (tmp_path / "copy").write_bytes((tmp_path / "round").read_bytes())  # as the disk is at this moment
         return held("a-1")
 
     dying.record("page", "write", "full", "a-1", die)
-    following = RoundHistory(tmp_path / "copy")
+    following = opened(tmp_path / "copy")
 
     read(following, "a-1")
 
@@ -50,7 +58,7 @@ def test_a_write_interrupted_by_the_masters_crash_may_be_read(tmp_path):
 
 
 def test_a_write_in_doubt_is_recorded_as_unknown_and_raises(tmp_path):
-    ledger = RoundHistory(tmp_path / "round")
+    ledger = opened(tmp_path / "round")
 
     def in_doubt():
         raise InDoubt("nobody knows")
@@ -62,15 +70,15 @@ def test_a_write_in_doubt_is_recorded_as_unknown_and_raises(tmp_path):
 
 
 def test_a_torn_line_loses_only_that_line(tmp_path):
-    write(RoundHistory(tmp_path / "round"), "a-1")
+    write(opened(tmp_path / "round"), "a-1")
     with (tmp_path / "round").open("a", encoding="utf-8") as file:
         file.write('{"process": "pa')
 
-    assert len(RoundHistory(tmp_path / "round").history("full").operations) == 1
+    assert len(opened(tmp_path / "round").history("full").operations) == 1
 
 
 def test_a_long_history_stays_bounded_in_memory_and_on_disk(tmp_path):
-    ledger = RoundHistory(tmp_path / "round")
+    ledger = opened(tmp_path / "round")
     for number in range(6 * MAX_OPERATIONS):
         write(ledger, f"a-{number}")
         if number % 500 == 0:
@@ -92,3 +100,23 @@ def test_the_latest_round_is_found_by_file_and_new_quorums_start_the_next(tmp_pa
     for quorums in ({}, {"w": 0, "r": 3}, {"w": 3, "r": 6}, {"w": True, "r": 3}, {"w": "3", "r": 3}):
         with pytest.raises(BadRequest):
             following.next(quorums)
+
+
+def test_a_former_master_changes_nothing_in_its_successors_history(tmp_path, monkeypatch):
+    former = opened(tmp_path / "round")
+    write(former, "a-1")
+    write(opened(tmp_path / "round"), "b-2")
+    saved = (tmp_path / "round").read_text()
+    monkeypatch.setattr("app.classroom.round_history._MAX_LINES", 0)
+
+    write(former, "c-2")
+    former.judge()
+
+    assert (tmp_path / "round").read_text() == saved
+
+
+def test_a_round_clears_away_only_earlier_rounds():
+    earlier = [Round(1).file, Round(1).object_of("notes")]
+    others = [Round(2).file, Round(3).file, Round(3).object_of("full"), "classroom_mine", "round-1.txt"]
+
+    assert list(filter(Round(2).follows, earlier + others)) == earlier
