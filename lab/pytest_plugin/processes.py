@@ -38,6 +38,7 @@ class Process(ABC):
         self._recorder = recorder
         self._threads = process_threads.ProcessThreads(name)
         self._is_end_known = False  # whether the test has crashed it, or has received its status
+        self._is_cleaning_up = False  # whether the test has ended, so that a needless call is no mistake
         self._has_raised = False
         self._is_waiting_to_begin = False
         self._status = eventlet.Event()
@@ -73,9 +74,11 @@ class Process(ABC):
 
     def resume(self) -> None:
         """Let the paused process continue, as SIGCONT does."""
-        self._require_alive("resume")
+        if not self._is_alive("resume"):
+            return
         if not self._threads.is_paused:
-            pytest.fail(f"{self._name} cannot resume, because it is not paused{self._waiting_for_write()}")
+            self._misused(f"{self._name} cannot resume, because it is not paused{self._waiting_for_write()}")
+            return
         self._resume()
         self._record("resume")
         for event, name in self._unrecorded:
@@ -92,19 +95,29 @@ class Process(ABC):
         paths = [path for fault, path in self._armed if fault == "pause"]
         return f": it has not yet written below {paths[0]}" if paths else ""
 
-    def _require_alive(self, action: str) -> None:
+    def _misused(self, message: str) -> None:
+        if not self._is_cleaning_up:
+            pytest.fail(message)
+
+    def _is_alive(self, action: str) -> bool:
         if self._threads.has_ended:
-            pytest.fail(f"{self._name} cannot {action}, because it has ended with the status {self.wait()}")
+            self._misused(
+                f"{self._name} cannot {action}, because it has ended with the status {self._status.wait()}: "
+                "remove this call, or move it after a fixture's yield if it is a clean-up"
+            )
+        return not self._threads.has_ended
 
     def _inject(self, fault: str, path: str | None) -> None:
-        self._require_alive(fault)
+        if not self._is_alive(fault):
+            return
         if path is not None:
             if not (isinstance(path, str) and path.startswith("/")):
                 pytest.fail(f"after_write={path!r} is not a znode's path: pass a text that begins with /")
             self._armed.append((fault, path))
             return
         if fault == "pause" and self._threads.is_paused:
-            pytest.fail(f"{self._name} is already paused: call resume() first")
+            self._misused(f"{self._name} is already paused: call resume() first")
+            return
         self._strike(fault)
         self._hold_caller()
 

@@ -70,6 +70,10 @@ class RecordedHistory:
         self._checked: Sequence[Operation] = ()  # the operations that the last check has seen
         self._held: list[str] = []  # the models that have held for exactly those operations
         self._unchecked = 0
+        self._is_shared = False  # whether a fixture has created it, which may check it after the test
+        self._first_values = 0  # the number of that fixture's operations, if all are writes
+        self._has_passed = False  # whether the test's function has
+        self._is_cleaning_up = False
         self._has_read_a_value = False
         self._empty_reads: list[Callable[[], Any]] = []  # the functions that have returned None until then
         self._unanswered: list[tuple[str, list[Any]]] = []  # each write that waited for none of its changes
@@ -93,7 +97,8 @@ class RecordedHistory:
             if log.own_changes and not any(change.ready() for change in log.own_changes):
                 self._unanswered.append((f"{process}'s write of {value!r}", log.own_changes))
             if result is False:
-                pytest.fail("the write returned False: raise an exception that `refused` or `in_doubt` names")
+                advice = "raise an exception that `refused` or `in_doubt` names, or return nothing"
+                pytest.fail(f"the write returned False: {advice} after a success")
             if isinstance(result, list) and any(isinstance(part, Exception) for part in result):
                 raise Refused("the transaction was rolled back")
 
@@ -124,6 +129,9 @@ class RecordedHistory:
         """Fail the test unless the operations so far satisfy ``model``, such as "linearizable"."""
         if model not in GUARANTEES:
             pytest.fail(f"{model!r} is not a consistency model: choose one of {', '.join(GUARANTEES)}")
+        if self._is_cleaning_up and self._is_unused():
+            return
+        self._unchecked = 0
         if (history := self.operations()).operations != self._checked:
             self._checked, self._held = history.operations, []
         self._conclude(model, self._judge(history, model))
@@ -156,6 +164,14 @@ class RecordedHistory:
         if verdict.outcome != "held":
             pytest.fail(f"{model}: {verdict.outcome}: {verdict.sentence}")
 
+    def _is_unused(self) -> bool:
+        return len(self.operations().operations) == self._first_values
+
+    def _note_the_call(self) -> None:
+        """Learn that the test's function begins, and that a fixture has created this history."""
+        kinds = [operation.op for operation in self.operations().operations]
+        self._is_shared, self._first_values = True, 0 if "read" in kinds else len(kinds)
+
     def _note_the_return(self) -> None:
         """Learn that the test's function has returned, so that it can check no further operation."""
         self._unchecked = len(self.operations().operations) - len(self._checked)
@@ -170,6 +186,18 @@ class RecordedHistory:
             pytest.fail(
                 "every read gave None, and a read's function has no result: end it with `return value`"
             )
+        if not self._is_shared:
+            self._require_check()
+        self._has_passed = True
+
+    def _check_after_fixtures(self) -> None:
+        """Fail the test if neither it nor a fixture has checked what was recorded."""
+        if self._has_passed:
+            self._require_check()
+
+    def _require_check(self) -> None:
+        if self._is_unused():
+            return
         advice = f'end the test with history.check("{self.model or "linearizable"}")'
         if self.verdict is None:
             pytest.fail(f"the history was never checked: {advice}")

@@ -185,9 +185,9 @@ class RealProcess(Process):
             signal_groups(self._groups, 0)  # its children go on, if it has any
         return bool(pid)
 
-    def _require_alive(self, action: str) -> None:
+    def _is_alive(self, action: str) -> bool:
         self._look()
-        super()._require_alive(action)
+        return super()._is_alive(action)
 
     def _halt(self, number: int) -> None:
         """Send SIGSTOP or SIGKILL, and let nothing else of the test run until it has taken effect."""

@@ -141,6 +141,8 @@ class SingleRun:
     def call(self, item: pytest.Item) -> Iterator[None]:
         """Fail the test ``item`` for what has gone wrong outside its own thread, or was never checked."""
         assert self._fixture is not None
+        if self._fixture._history is not None:
+            self._fixture._history._note_the_call()
         try:
             with self._time_limit():
                 yield
@@ -157,6 +159,10 @@ class SingleRun:
         """Let the block tear down the fixtures of the test ``item``, and then remove the root znode."""
         clients = self._fixture.clients if self._fixture else []
         seen = [client.last_zxid for client in clients]
+        for process in self._processes():
+            process._is_cleaning_up = True
+        if self._fixture and self._fixture._history:
+            self._fixture._history._is_cleaning_up = True
         try:
             with self._time_limit():
                 self._failures.on_process_failure = None  # some exceptions are expected now
@@ -167,7 +173,7 @@ class SingleRun:
             if seen != [client.last_zxid for client in clients]:
                 eventlet.sleep(_SETTLING_S)
             if not self._has_failed and self._fixture and self._fixture._history:
-                self._fixture._history._check_late_operations()
+                self._fixture._history._check_after_fixtures()
         finally:
             try:  # a thread that is still working loses its connection when a fixture stops its client
                 self._raise_recorded(item, ignored=(ConnectionClosedError, ConnectionLoss))
@@ -176,22 +182,21 @@ class SingleRun:
 
     def note_failure(self) -> None:
         """Learn that the run has failed. The replay ends here, and later failures are only consequences."""
-        if not self._has_failed:
-            self.outputs = [process._report() for process in self._processes()]
-            self.outputs += stall_sections(self._processes())
-        self._note_exits()
+        self._note_processes()
         self._has_failed = True
         stop_recording()
 
-    def _note_exits(self) -> None:
-        if not (self._has_failed or self._is_closed):
+    def _note_processes(self) -> None:
+        if not (self._has_failed or self._is_closed):  # closing ends the processes that are still running
+            self.outputs = [process._report() for process in self._processes()]
+            self.outputs += stall_sections(self._processes())
             self.exits = list(filter(None, (process._unnoticed_exit() for process in self._processes())))
 
     def close(self) -> None:
         """End the processes, disconnect the clients, which may still be writing, and remove the root."""
         stop_recording()
         self._blocking.is_strict = False
-        self._note_exits()
+        self._note_processes()
         if not (self._has_failed or self._is_closed):  # a call may have timed out only because of this
             self.exits += map(". ".join, stall_sections(self._processes()))
         self._is_closed = True

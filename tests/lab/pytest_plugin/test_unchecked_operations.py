@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.lab.pytest_plugin.student_folder import new_folder, run_pytest
+from tests.lab.pytest_plugin.student_folder import new_folder, pytest_process, run_pytest
 
 # <!-- created: test_all.py -->
 TESTS = """
@@ -49,6 +49,47 @@ def stale_teardown(history):
 
 def test_stale_read_in_a_teardown(history, stale_teardown):
     history.check("linearizable")
+
+@pytest.fixture
+def checked(zookeeper):
+    history = zookeeper.history()
+    history.write("a", "first", lambda: None)
+    yield history
+    history.check("linearizable")
+
+def test_check_in_a_teardown(checked):
+    checked.read("a", lambda: "first")
+
+def test_stale_read_before_a_check_in_a_teardown(checked):
+    checked.read("a", lambda: None)
+
+def test_shared_history_without_operations(checked):
+    pass
+
+def test_history_without_operations(zookeeper):
+    zookeeper.history()
+
+def test_shared_history_without_a_check(history):
+    pass
+
+def test_skip_before_the_check(history):
+    pytest.skip()
+
+@pytest.fixture
+def nodes(zookeeper):
+    started = [zookeeper.start(time.sleep, 100) for _ in range(2)]
+    time.sleep(0.1)
+    yield started
+    for node in started:
+        node.resume()
+        node.crash()
+
+def test_clean_up_of_a_crashed_process(nodes):
+    nodes[0].crash()
+
+def test_second_crash(nodes):
+    nodes[0].crash()
+    nodes[0].crash()
 
 def test_key_that_a_tour_reserves(history):
     history.write("a", "text", lambda: None, key="notes/1")
@@ -115,11 +156,19 @@ FAILURES = {
     "key_that_a_tour_reserves": "linearizable: violated",
     "returned_request": "NoNodeError",
     "returned_future": "NoNodeError",
-    "returned_thread": "the write returned False",
+    "returned_thread": "or return nothing",
+    "stale_read_before_a_check_in_a_teardown": "linearizable: violated",
+    "shared_history_without_a_check": "never checked",
+    "second_crash": "move it after a fixture's yield",
     "dropped_request": "before ZooKeeper refused it with NoNodeError",
 }
 VALID = (
     "two_checks",
+    "check_in_a_teardown",
+    "shared_history_without_operations",
+    "history_without_operations",
+    "skip_before_the_check",
+    "clean_up_of_a_crashed_process",
     "fresh_read_that_ends_after_the_test",
     "dropped_request_that_succeeds",
     "returned_request_that_is_refused_as_expected",
@@ -148,3 +197,24 @@ def test_a_false_pass_is_prevented(failures, test):
 @pytest.mark.parametrize("test", VALID)
 def test_a_valid_test_passes(failures, test):
     assert failures[f"test_{test}"] is None
+
+
+FAILING_CLEAN_UP = """
+import time, pytest
+
+@pytest.fixture
+def node(zookeeper):
+    yield zookeeper.start(time.sleep, 100)
+    raise OSError
+
+def test_it(node):
+    time.sleep(1)
+"""
+
+
+def test_a_failed_clean_up_reports_a_running_process_as_running(tmp_path):
+    (new_folder(tmp_path) / "test_all.py").write_text(FAILING_CLEAN_UP, encoding="utf-8")
+
+    process = pytest_process(tmp_path, "--zookeeper", "simulated", "--zookeeper-seeds", "1")
+
+    assert "output of sleep 100 (running)" in process.stdout
