@@ -210,7 +210,8 @@ def _not_an_operation(line: str, position: int) -> str:
         )
     if line[:position].endswith("<"):
         word = f"<{word}"
-    return f"{quoted(word)} is not an operation: {EXAMPLE}"
+    remark = "" if mentions_operation(line) else "put # before a line that is a remark, or "
+    return f"{quoted(word)} is not an operation: {remark}{EXAMPLE}"
 
 
 def with_brackets(line: str, position: int, operations: list[Typed]) -> list[Typed]:

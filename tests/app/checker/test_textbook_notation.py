@@ -278,6 +278,7 @@ def test_the_work_grows_in_proportion_to_the_number_of_remarks():
         ("P1: W(x)a <b>", 'line 1: "<b>" is not an operation'),
         ("P1: W(x)1.5.2", "line 1: .* is not an operation"),
         ("P1: W1(x1;x2)", "line 1: .* versions at a replica"),
+        ("Name: Ada\nP1: W(x)a", "line 1: .* put # before"),
         ("A: x=1", "line 1: .* is not an operation"),
         ("W(x)a R(x)a", "line 1: .* a process and a colon"),
         ("P1: W(x)a\n    R(x)a", "line 2: .* a process and a colon"),
