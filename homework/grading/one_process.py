@@ -16,12 +16,14 @@ from functools import partial
 from pathlib import Path
 
 from app.project.simulation_errors import PreparationError
-from homework.grading.case_runner import rows_of, severity
+from homework.grading.case_runner import exit_with, rows_of, severity
+from homework.grading.module_error import ModuleError
 from homework.grading.process_limits import BlockingWatch, isolate_process, restart_cpu_limit
 from homework.grading.result import FunctionResult
 from homework.grading.submission import loaded_files
 from homework.grading.trial import Trial
 
+FINISHED = 117  # the exit status; a submission that only prints rows and exits does not have it
 _FEEDBACK = {"status", "message", "input", "expected", "got"}
 
 
@@ -58,9 +60,12 @@ def main(argv: Sequence[str]) -> None:
     results = isolate_process(float(cpu_s))
     BlockingWatch(float(blocked_s), loaded_files, partial(os._exit, 1)).start()
     trial = Trial(name, Path(file).resolve(), partial(restart_cpu_limit, float(cpu_s)))
-    rows = rows_of(name, trial, lambda: None, fatal, partial(print, file=results, flush=True))
+    try:
+        rows = rows_of(name, trial, lambda: None, fatal, partial(print, file=results, flush=True))
+    except ModuleError as error:
+        exit_with(error, results)
     print(*(row.model_dump_json() for row in rows), sep="\n", file=results, flush=True)
-    os._exit(0)  # do not wait for threads that the submission has started
+    os._exit(FINISHED)  # do not wait for threads that the submission has started
 
 
 if __name__ == "__main__":

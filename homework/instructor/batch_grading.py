@@ -85,7 +85,7 @@ class Cache:
 def grader_arguments(task: Task, folder: str) -> list[str]:
     """Return Python's arguments for grading a task whose files are in ``folder``."""
     solution = f"{folder}/{task.assignment}.py"
-    return ["-m", "homework", task.assignment, solution, "--json", "--secret-stdin"]
+    return ["-m", "homework", task.assignment, solution, "--json", "--secret-stdin", "--checked"]
 
 
 def grade_all(

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from app.project.text_files import TextError, read_source
 from homework.grading.case_runner import function_names
+from homework.grading.submission import load_assignment
 from homework.instructor.starter_files import MAX_BYTES, is_any_starter, is_untouched, may_be_solution
 
 # With one of these, a file can provide a function without naming it.
@@ -63,4 +64,4 @@ def _has_work(assignment: str, file: Path) -> bool:
 
 @cache
 def _asked_names(assignment: str) -> frozenset[str]:
-    return frozenset(function_names(assignment))
+    return frozenset((*function_names(assignment), *load_assignment(assignment).names))

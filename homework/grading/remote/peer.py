@@ -49,7 +49,6 @@ class Peer:
         self._hooks: tuple[Any, Any] = None, None
         self._errors: deque[BaseException] = deque(maxlen=4)  # the judge may ask for their tracebacks
         self._on_request: Callable[[], object] = lambda: None
-        self._is_broken = False
         self.before_request: Callable[[], object] = lambda: None
 
     def offer(self, value: object, on_request: Callable[[], object] = lambda: None) -> None:
@@ -111,24 +110,24 @@ class Peer:
             self._turn.notify_all()
 
     def _send(self, values: list[Any]) -> None:
-        if self._is_broken:
+        if self._transfer.is_busy:
             raise Disconnected
-        self._is_broken = True  # after any error, the two tables may differ
+        self._transfer.is_busy = True  # after any error, the two tables may differ
         try:
             self._channel.send(json.dumps(self._transfer.pack(values)).encode())
         except Exception as error:
             raise Disconnected from error
-        self._is_broken = False
+        self._transfer.is_busy = False
 
     def _receive(self) -> list[Any]:
-        self._is_broken = True
+        self._transfer.is_busy = True
         try:
             values = self._transfer.unpack(json.loads(self._channel.receive()))
         except Exception as error:
             raise Disconnected from error
         if not self._is_valid(values):
             raise Disconnected
-        self._is_broken = False
+        self._transfer.is_busy = False
         return values
 
     def _is_valid(self, values: list[Any]) -> bool:

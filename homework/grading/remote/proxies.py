@@ -3,8 +3,8 @@
 import copy
 from collections.abc import Callable
 from dataclasses import fields, is_dataclass
-from functools import lru_cache
-from types import CodeType, FrameType, TracebackType
+from functools import lru_cache, wraps
+from types import CodeType, FrameType, FunctionType, TracebackType
 from typing import Any
 
 Request = Callable[..., Any]  # takes the name of an operation, its target and its arguments
@@ -61,6 +61,32 @@ def perform_if_public(operation: str, target: Any, arguments: list[Any], keyword
         if type(result) not in (FrameType, CodeType, TracebackType):
             return result
     raise AttributeError(f"{type(target).__name__!r} object has no attribute {name!r}")
+
+
+def forward_methods(request: Request, is_theirs: Callable[[object], bool], kind: type) -> None:
+    """Let a copied object's public methods run on the original, where the test cases' patches apply.
+
+    Args:
+        request: Sends a request to the other process.
+        is_theirs: Returns whether an object is a copy whose original can be asked.
+        kind: The class to change.
+    """
+
+    def forwarded(name: str, function: Callable[..., Any], is_property: bool) -> Callable[..., Any]:
+        @wraps(function)
+        def method(self: object, /, *arguments: Any, **keywords: Any) -> Any:
+            if not is_theirs(self):
+                return function(self, *arguments, **keywords)
+            found = request("getattr", self, name)
+            return found if is_property else found(*arguments, **keywords)
+
+        return method
+
+    for name, member in [item for item in vars(kind).items() if not item[0].startswith("_")]:
+        if isinstance(member, FunctionType):
+            setattr(kind, name, forwarded(name, member, False))
+        elif isinstance(member, property) and member.fget:
+            setattr(kind, name, member.getter(forwarded(name, member.fget, True)))
 
 
 class Proxy:

@@ -23,7 +23,8 @@ from homework.grading.submission.streams import own_streams
 
 
 @lru_cache(maxsize=16)  # the test cases load a submission many times
-def _compiled(source: bytes, path: str) -> CodeType:
+def compiled(source: bytes, path: str) -> CodeType:
+    """Compile a student's source, which comes from the file ``path``."""
     if b"\0" in source:  # Python before 3.11.4 would raise ValueError for this
         # The file is probably in UTF-16, as PowerShell's ">" writes it.
         raise SyntaxError(f"{Path(path).name} is not a UTF-8 text file. Save it with the encoding UTF-8.")
@@ -35,8 +36,10 @@ def _compiled(source: bytes, path: str) -> CodeType:
 class StudentLoader(SourceFileLoader):
     """Compiles a file with any extension, and neither reads nor writes cached bytecode."""
 
+    loads_a_solution = True  # app.exception_hooks ignores the log calls of such a module
+
     def get_code(self, fullname: str) -> CodeType:
-        return _compiled(self.get_data(self.path), self.path)
+        return compiled(self.get_data(self.path), self.path)
 
 
 class _OwnModules:

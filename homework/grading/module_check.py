@@ -1,0 +1,74 @@
+"""This module checks the files of a course module. ``reference_run`` does the rest of the module's check."""
+
+import ast
+import re
+from collections.abc import Collection
+from pathlib import Path
+
+from homework.grading.case_runner import function_names
+from homework.grading.isolated_run import demo_file, starter_file
+from homework.grading.module_error import ModuleError
+from homework.grading.submission import load_assignment, reference_functions
+from homework.grading.submission.reference import has_adapters
+from lab.course_modules import path_in_copy
+
+
+def check_files(name: str, workdir: Path) -> bool:
+    """Check that a module's parts fit, and return whether it has a reference that the test cases can call.
+
+    Args:
+        name: The name of the assignment.
+        workdir: A copy of the project.
+
+    Raises:
+        ModuleError: They do not fit.
+    """
+    starter, assignment, cases = starter_file(name), load_assignment(name), f"{name}_cases.py"
+    protocol = path_in_copy(workdir, starter.parent, assignment.ours)
+    source = protocol.read_bytes() if protocol.is_file() else b""
+    defined = re.findall(r"^(?:def|class) (\w+)", source.decode("utf-8-sig", "replace"), re.M)
+    if unknown := {*assignment.names} - {*defined}:
+        cause = f"{cases}: {assignment.ours} does not exist or does not define {min(unknown)}"
+        raise ModuleError(cause, "Correct the names in ASSIGNMENT")
+    try:
+        demo_file(name)
+    except KeyError:
+        cause = f"{cases}: there is no demo {assignment.demo!r}"
+        raise ModuleError(cause, f'Write demo="{name}" in ASSIGNMENT') from None
+    if twins := twin_exceptions(starter.read_bytes(), source, assignment.names):
+        raise ModuleError(
+            f"{starter.name} and {protocol.name} both define the class {twins[0]}, so an except for one of "
+            "them would miss the other",
+            "Import the class from the protocol's file, instead of defining it again",
+        )
+    asked = function_names(name)
+    missing = {*asked} - {*reference_functions(name)} if has_adapters(name) else set()
+    if missing and len(assignment.names) > 1:
+        raise ModuleError(
+            f"{cases} has no REFERENCE for {min(missing)}, which adapters need with several functions",
+            "Add a dictionary REFERENCE that maps each function's name to a correct version",
+        )
+    return not missing or {*assignment.names} <= {*reference_functions(name)}
+
+
+def twin_exceptions(starter: bytes, protocol: bytes, assigned: Collection[str]) -> list[str]:
+    """Return the classes that both files define, if their exceptions pass between the two.
+
+    Args:
+        starter: The source of the starter file.
+        protocol: The source of the protocol's file.
+        assigned: The names that a submission replaces in the protocol.
+    """
+    try:
+        ours, theirs = ast.parse(protocol), ast.parse(starter)
+    except (SyntaxError, ValueError):  # the starter file may be a student's draft
+        return []
+    uses = [node.type for node in ast.walk(ours) if isinstance(node, ast.ExceptHandler)]
+    if len(assigned) > 1:  # the protocol's function then replaces a wrong one, and raises to the others
+        uses += [node.exc for node in ast.walk(ours) if isinstance(node, ast.Raise)]
+    used = {node.id for use in uses if use for node in ast.walk(use) if isinstance(node, ast.Name)}
+    return sorted(_classes(ours) & _classes(theirs) & used - {*assigned})
+
+
+def _classes(module: ast.Module) -> set[str]:
+    return {node.name for node in module.body if isinstance(node, ast.ClassDef)}

@@ -1,0 +1,101 @@
+"""This module runs a course module's reference solution through the test cases, as a student's would run.
+
+``python -m homework.grading.reference_run`` does that, and then acts as ``case_runner``, whose arguments it
+takes. A process of its own would spend most of its time on imports.
+"""
+
+import ast
+import copy
+import os
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from types import FunctionType
+from typing import Any
+
+from app.os_support import IS_POSIX
+from homework.grading import case_runner
+from homework.grading.module_error import ModuleError
+from homework.grading.result import FunctionResult
+from homework.grading.submission import delegates, load_assignment, reference_functions
+from homework.grading.submission.loader import compiled
+from homework.grading.submission.reference import protocol_of
+from homework.grading.trial import REFERENCE_FILE
+from lab.course_modules import companion_modules
+
+_SOLUTION = "from homework.grading.reference_run import become_reference\nbecome_reference(globals(), *{!a})"
+
+
+def become_reference(names: dict[str, Any], name: str, starter: bytes) -> None:
+    """Fill a submission's globals as if its author had pasted the reference solution below some code.
+
+    Args:
+        names: The submission's global names.
+        name: The name of the assignment.
+        starter: That code.
+    """
+    protocol, assigned, file = protocol_of(name), load_assignment(name).names, names["__file__"]
+    for key, value in vars(protocol).items():
+        if not key.startswith("__"):
+            names[key] = copy.copy(value) if type(value) in (list, dict, set) else value
+    source = ast.parse(Path(str(protocol.__file__)).read_bytes())
+    source.body = [
+        node
+        for node in source.body
+        if isinstance(node, ast.FunctionDef) or (isinstance(node, ast.ClassDef) and node.name in assigned)
+    ]
+    for code in (starter, ast.unparse(source).encode()):
+        exec(compiled(code, file), names)
+    for key, value in reference_functions(name).items():
+        if value is not vars(protocol).get(key):
+            names[key] = _moved(value, file) if isinstance(value, FunctionType) else value
+
+
+def _moved(function: FunctionType, file: str) -> FunctionType:
+    """Only the code in a submission's file gets the submission's clocks."""
+    code = function.__code__.replace(co_filename=file)
+    moved = FunctionType(code, function.__globals__, None, function.__defaults__, function.__closure__)
+    moved.__kwdefaults__ = function.__kwdefaults__
+    return moved
+
+
+def _failure(name: str, judge: case_runner.Judge, starter: bytes) -> tuple[FunctionResult, bool] | None:
+    """Return the row of a function that fails, and whether it passes in one process with the test cases."""
+    with TemporaryDirectory(prefix="homework-") as folder:
+        file = Path(folder, REFERENCE_FILE).resolve()
+        file.write_text(_SOLUTION.format((name, starter)), encoding="utf-8")
+        judged = next((row for row in judge(file) if not row.passed), None)
+        delegates.clear()
+        together = next((row for row in case_runner.check_functions(name, file) if not row.passed), None)
+    return (together, False) if together else (judged, True) if judged else None
+
+
+def _require_pass(name: str, judge: case_runner.Judge) -> None:
+    # The test cases may need other names of the starter file, but that file may also be a student's draft.
+    if not (alone := _failure(name, judge, b"")):
+        return
+    if not (failure := _failure(name, judge, companion_modules("")[name].read_bytes())):
+        return
+    row, needs_one_process = alone if failure[0].status == "not loaded" else failure
+    where = " only if it runs in another process" * needs_one_process
+    raise ModuleError(
+        f"{name}_cases.py: the reference solution's {row.name} fails a test case{where} ({row.message})",
+        "Change that test case as docs/teaching/course-modules.md says"
+        if needs_one_process
+        else "Correct that test case or the reference solution",
+    )
+
+
+def _check(name: str, judge: case_runner.Judge) -> None:
+    """A fork does the check, so that the submission meets the same state of the test cases as without it."""
+    if not IS_POSIX:
+        _require_pass(name, judge)
+    elif not (child := os.fork()):
+        _require_pass(name, judge)
+        os._exit(0)
+    elif status := os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]):
+        os._exit(status)
+
+
+if __name__ == "__main__":
+    case_runner.main(sys.argv[1:], _check)
