@@ -4,7 +4,9 @@ The Moodle names follow mod/assign/classes/downloader.php, and the Canvas names 
 """
 
 import re
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import datetime
 from enum import StrEnum
 
 from homework.grading.find_solution import SOLUTION_NAME
@@ -20,6 +22,7 @@ class Platform(StrEnum):
     OTHER = "other"
 
 
+BRIGHTSPACE = re.compile(r"(?P<ids>\d+-\d+) - (?P<name>.+) - (?P<time>.*\d{4}.*)")
 _CANVAS_FILE = r"(?:(?P<upload>\d+)_(?P<file>.+)|(?:text|link)\.html)"
 # In al_pair_quorum.py, "pair" is a part of the student's name.
 _LAST_SOLUTION_NAME = rf"(?!.+[\W_]{SOLUTION_NAME}$){SOLUTION_NAME}"
@@ -52,6 +55,7 @@ class ParsedName:
         file: The name that the student gave to the file.
         folder: The whole name, if it is a folder that a person named.
         upload: The ID of the uploaded file on Canvas.
+        author: What the names of all attempts of a student share, if the name is from Brightspace.
     """
 
     platform: Platform
@@ -62,6 +66,7 @@ class ParsedName:
     file: str = ""
     folder: str = ""
     upload: str = ""
+    author: str = ""
 
 
 def parse_name(name: str, is_folder: bool, platform: Platform | None = None) -> ParsedName | None:
@@ -78,9 +83,19 @@ def parse_name(name: str, is_folder: bool, platform: Platform | None = None) -> 
         if platform is None and writer == Platform.CANVAS and is_folder and not is_zip:
             continue  # Canvas writes no folders, and alice_2026_12_01 has the form of its names
         if writer in (platform or writer, Platform.OTHER) and (found := pattern.fullmatch(name)):
-            return ParsedName(writer, **found.groupdict(""))
+            return _with_attempt(ParsedName(writer, **found.groupdict("")))
     if not is_folder:
         return None
     if is_zip:
         return parse_name(name[: -len(".zip")], True, platform)
-    return ParsedName(Platform.OTHER, name, folder=name)
+    return _with_attempt(ParsedName(Platform.OTHER, name, folder=name))
+
+
+def _with_attempt(name: ParsedName) -> ParsedName:
+    """Read a time of Brightspace, such as "Sep 30, 2026 905 AM". Any other form stays a part of the name."""
+    if name.platform == Platform.OTHER and (found := BRIGHTSPACE.fullmatch(name.student)):
+        padded = re.sub(r" (?=\d{3} [AP]M$)", " 0", found["time"])  # 115 is not 11:05
+        with suppress(ValueError):
+            time = datetime.strptime(padded, "%b %d, %Y %I%M %p")  # noqa: DTZ007 (the names have no zone)
+            return replace(name, attempt=time.isoformat(), author=f"{found['ids']} {found['name']}")
+    return name

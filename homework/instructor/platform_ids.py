@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from functools import lru_cache
 
-from homework.instructor.column_readings import Candidates, words_of
+from homework.instructor.column_readings import Candidates, without_accents, words_of
 from homework.instructor.platform_file_names import Platform
 from homework.instructor.roster import PARTICIPANT, Roster
 from homework.instructor.submissions import Submission
@@ -47,7 +47,11 @@ def confirmed_by_name(name: str, by_id: Candidates, roster: Roster) -> Candidate
     # An anonymous submission is named after the word "Participant".
     names = [(row, text) for row, own in values.items() for text in (own[0].rstrip("0123456789"), *own[1:2])]
     whole = [[row] for row, text in names if _words(text) == _words(name)]
-    fitting = [[row] for row, text in names if _fits(name, text, roster)]
+    # Moodle 3 puts the group and a hyphen before the name.
+    endings = [_words(name[hyphen.end() :]) for hyphen in re.finditer("-", name)]
+    fitting = [
+        [row] for row, text in names if _fits(name, text, roster) or _words(text) in filter(None, endings)
+    ]
     return whole or _moodle_groups(name, roster, bool(fitting)) or fitting
 
 
@@ -94,9 +98,8 @@ def _masked(text: str) -> str:
 @lru_cache(maxsize=1 << 16)
 def _words(text: str) -> tuple[str, ...]:
     """Return the words without case, accents and punctuation, because platforms remove some of those."""
-    plain = re.sub("[\u0300-\u036f]", "", unicodedata.normalize("NFKD", text).casefold())
     words = (
         "".join(letter for letter in part if letter == "?" or unicodedata.category(letter)[0] in "LMN")
-        for part in re.split(r"[\s_,-]+", plain)
+        for part in re.split(r"[\s_,-]+", without_accents(text))
     )
     return tuple(filter(None, words))
