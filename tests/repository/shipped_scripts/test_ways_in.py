@@ -77,3 +77,13 @@ def test_the_story_runs_an_edited_function(name, function, zookeeper, monkeypatc
     monkeypatch.setattr(script, function, lambda *_, **__: result.get(function))
 
     assert script.run_script("edited") != 0
+
+
+def test_the_command_runs_and_names_the_script_of_the_current_folder(tmp_path):
+    (tmp_path / DEMOS["hard"]).write_text("print('my copy')", encoding="utf-8")
+    variables = surroundings() | {"PYTHONPATH": os.fspath(ROOT)}
+
+    process = python("-m", "lab", "demo", "hard", "--simulated", cwd=tmp_path, env=variables)
+
+    assert process.stdout == "my copy\n", process.stderr
+    assert "demo_hard_quorum.py of the current folder" in process.stderr
