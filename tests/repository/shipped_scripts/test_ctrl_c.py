@@ -1,7 +1,6 @@
 """These tests press Ctrl-C at exact moments, which a signal from another process hits only by chance."""
 
 import os
-import signal
 import sys
 
 import pytest
@@ -88,11 +87,11 @@ def test_ctrl_c_lets_a_library_finish_its_call_and_then_ends_the_script(script, 
     assert "the call goes on" in process.stdout
 
 
-@pytest.mark.parametrize(("story", "status"), [("wait_for_a_socket", 130), ("loop", -signal.SIGINT)])
-def test_ctrl_c_ends_an_endless_wait_and_a_second_one_ends_an_endless_loop(script, story, status):
+@pytest.mark.parametrize("story", ["wait_for_a_socket", "loop"])
+def test_ctrl_c_ends_an_endless_wait_and_a_second_one_ends_an_endless_loop(script, story):
     process = python("-c", ENDLESS_STORY.format(script=script, story=story))
 
-    assert (process.returncode, process.stderr) == (status, "")
+    assert (process.returncode, process.stderr) == (130, "")
 
 
 def test_ctrl_c_ends_a_pause_on_simulated_servers(script, tmp_path):

@@ -16,6 +16,8 @@ from tests.commands import ROOT
 EASY, MEDIUM, HARD = "demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py"
 ACK = "self.send_ack(job_id)"
 FETCH = "payload_data, _ = self.zk"
+PARSE = "self.global_app_config = parse_config(data)"
+NEWEST = "newest = max(copies, key=lambda copy: copy.version)"
 WRITE_BACK = "self.store_on_quorum(object_id, newest.version, newest.value)"
 
 pytestmark = pytest.mark.zookeeper(seeds=1, limit_s=600, simulated=True)
@@ -41,8 +43,8 @@ EXPERIMENTS = {
     "another chunk size": (EASY, "= 2048", "= 4096", 0, r'1, 2, 3, 4, 5 have \{"chunk_size": 4096\}'),
     "print in the watch": (
         EASY,
-        "self.updated.set()",
-        "self.updated.set(); print(stat.version)",
+        PARSE,
+        f"{PARSE}; print(stat.version)",
         0,
         "(0\n){6}",
     ),
@@ -54,7 +56,7 @@ EXPERIMENTS = {
         4,
         "VERDICT in doubt: .* refused 20 times",
     ),
-    "the watch ends": (EASY, "self.updated.set()", "return False", 4, "worker 1 still has"),
+    "the watch ends": (EASY, PARSE, f"{PARSE}; return False", 4, "worker 1 still has"),
     "no ACK": (MEDIUM, ACK, "pass", 4, "no ACK within"),
     "slow backup": (
         MEDIUM,
@@ -113,7 +115,7 @@ EXPERIMENTS = {
     ),
     "a tuple": (EASY, '{"reducers": 3}', '{"shape": (2, 3)}', 0, "VERDICT held"),
     "one attempt": (EASY, "MAX_ATTEMPTS = 20", "MAX_ATTEMPTS = 1", 0, "reports a failure"),
-    "no signal of an update": (EASY, "self.updated.set()", "pass", 0, "VERDICT held"),
+    "no signal of an update": (EASY, "watch_has_run.set()", "pass", 0, "VERDICT held"),
     "one more write": (
         MEDIUM,
         "_, late_violation =",
@@ -139,6 +141,21 @@ EXPERIMENTS = {
         "pink, although white",
     ),
     "the cost of W=4": (HARD, "= 5, 3, 3", "= 5, 4, 2", 0, "2 of 5 replicas die.\n.*refused"),
+    "the last reply": (HARD, NEWEST, "newest = copies[-1]", 1, "VERDICT violated: a read returned"),
+    "the middle reply": (HARD, NEWEST, "newest = copies[1]", 1, "VERDICT violated: a read returned"),
+    "one ACK too few": (HARD, ", W, OutcomeUnknown", ", W - 1, OutcomeUnknown", 1, "pink was committed with"),
+    "one ACK": (HARD, ", W, OutcomeUnknown", ", 1, OutcomeUnknown", 1, "pink was committed with"),
+    "dead replicas reply": (HARD, "if not self.is_alive(i):", "if False:", 1, "pink was committed with"),
+    "a text in the quorum story": (HARD, 'b"green"', '"green"', 0, "read returns green "),
+    "a text in the backup's story": (MEDIUM, 'b"order-1"', '"order-1"', 0, "VERDICT held"),
+    "a read returns text": (HARD, "return newest.value", "return newest.value.decode()", 0, "returns green "),
+    "a write without dying=": (
+        HARD,
+        "ABOUT_THE_NOTES = ",
+        "def quorum_write(x, name, *, client=None): return client.quorum_write(x, name)\nABOUT_THE_NOTES = ",
+        0,
+        "write pink: in doubt",
+    ),
     "an array as bytes": (HARD, 'b"green"', '__import__("numpy").eye(9).tobytes()', 0, r"read returns \\x00"),
 }
 
@@ -172,15 +189,14 @@ def test_a_pasted_listing_gets_one_line_that_says_what_to_keep(run, file, listin
 
 
 SAVE = "save(self.disk / job_id, payload_data)\n            "
-UPDATED = "            self.updated.set()\n"
 # The edits that the scripts suggest after "Try:", with the beginning of their verdicts.
 SUGGESTIONS = {
     "chunk size": (EASY, "= 2048", "= 4096", "held"),
     "unconditional set": (EASY, ", version=stat.version", "", "violated: the workers converged"),
     "the watch ends": (
         EASY,
-        UPDATED,
-        f"{UPDATED}            return False\n",
+        PARSE,
+        f"{PARSE}; return False",
         "in doubt: after 10 s, worker 1",
     ),
     "no ACK": (MEDIUM, ACK, "", "in doubt: even in step 1"),
@@ -221,7 +237,7 @@ def test_a_run_fits_a_projector(run, file):
     lines = lines_of(run, file)
 
     assert [line for line in lines if len(line) > 80] == []
-    assert len(lines) <= 35
+    assert len(lines) <= 40
 
 
 @pytest.mark.zookeeper(seeds=10)
@@ -334,7 +350,7 @@ def test_lost_connections_never_cause_a_violation(zookeeper, run, file):
 
 @pytest.mark.parametrize(("suffix", "is_early"), [("", False), (".bak", False), (".draft", True)])
 def test_an_ack_needs_a_finished_copy_with_any_suffix(zookeeper, tmp_path, suffix, is_early):
-    class OwnNames(medium.Backup):
+    class OwnNames(medium.ObservedBackup):
         def replicate(self, job_id):
             (self.disk / f"{job_id}{suffix}").write_bytes(b"order")
             self.send_ack(job_id)

@@ -16,7 +16,8 @@ ANY_CHANGE_IS_OURS = """except ConnectionLoss:
                 raise
             except BadVersionError:"""
 FETCH = "payload_data, _ = self.zk"
-WATCH = 'zk.ChildrenWatch("/jobs"'
+PARSE = "self.global_app_config = parse_config(data)"
+WATCH = 'self.zk.ChildrenWatch("/jobs"'
 COMMIT = "return bool(transaction.commit() == [True])"
 EXISTS = 'return bool(self.zk.exists(f"/nodes/worker-{i}"))'
 
@@ -24,7 +25,7 @@ EXISTS = 'return bool(self.zk.exists(f"/nodes/worker-{i}"))'
 WRONG_EDITS = {
     "unconditional update": (EASY, ", version=stat.version", "", "concurrent", "must not be lost"),
     "any change is ours": (EASY, "except BadVersionError:", ANY_CHANGE_IS_OURS, "lost", "must not be lost"),
-    "the watch ends": (EASY, "self.updated.set()", "return False", "follows", "must reach the last"),
+    "the watch ends": (EASY, PARSE, f"{PARSE}; return False", "follows", "must reach the last"),
     "early ACK": (MEDIUM, FETCH, f"self.send_ack(job_id); {FETCH}", "both_disks", "must be on both disks"),
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", "late", "must be on neither disk"),
     "any event is an ACK": (
@@ -44,7 +45,7 @@ WRONG_EDITS = {
     "old jobs ignored": (
         MEDIUM,
         WATCH,
-        f'self.seen.update(zk.get_children("/jobs")); {WATCH}',
+        f'self.seen.update(self.zk.get_children("/jobs")); {WATCH}',
         "restarted",
         "A restarted backup must replicate",
     ),

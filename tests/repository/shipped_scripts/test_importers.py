@@ -1,6 +1,7 @@
 """These tests use and extend the scripts' classes, as a student's own program does."""
 
 from contextlib import suppress
+from functools import partial
 
 import eventlet
 import pytest
@@ -16,12 +17,12 @@ pytestmark = pytest.mark.zookeeper(seeds=1, simulated=True)
 def story(zookeeper, client_class=hard.QuorumClient, story_class=hard.Story):
     told = story_class(client_class(zookeeper.client()))
     told.client.create_object(hard.OBJECT_ID)
-    told.set_alive([1, 2, 3])
+    hard.set_alive([1, 2, 3], client=told.client)
     return told
 
 
 def test_disks_with_other_names(zookeeper, tmp_path):
-    backup = medium.Backup(zookeeper.client(), tmp_path / "disk2")
+    backup = medium.ObservedBackup(zookeeper.client(), tmp_path / "disk2")
     primary = medium.Primary(zookeeper.client(), tmp_path / "disk1")
     assert medium.write_and_check(primary, backup, b"a", False) == ("success", "")
 
@@ -86,7 +87,7 @@ def test_a_slow_replica_gets_every_write(zookeeper):
             return super().read_replica(object_id, i)
 
     client = Slow(zookeeper.client())
-    hard.Story(client).set_alive([1, 2, 3, 4, 5])
+    hard.set_alive([1, 2, 3, 4, 5], client=client)
     names = [f"object-{number}" for number in range(40)]
     for name in names:
         client.create_object(name)
@@ -131,3 +132,28 @@ def test_the_pauses_between_attempts_to_reconnect_stay_short(zookeeper, script):
     retry(attempt)
 
     assert max(pauses) < 3
+
+
+def test_many_clients_on_one_session_stay_below_kazoos_limit(zookeeper):
+    zk = story(zookeeper).client.zk
+    send, waiting, counts = zk._call, [], []
+
+    def count_and_send(request, reply):
+        waiting[:] = [*(earlier for earlier in waiting if not earlier.ready()), reply]
+        counts.append(len(waiting))
+        return send(request, reply)
+
+    zk._call = count_and_send
+    zookeeper.slow(zk, 0.05)
+
+    zookeeper.run(*(partial(hard.QuorumClient(zk).quorum_read, hard.OBJECT_ID) for _ in range(60)))
+
+    assert max(counts) < 280
+
+
+def test_a_quorum_that_is_larger_than_n_gets_a_reason(zookeeper, monkeypatch):
+    client = story(zookeeper).client
+    hard.set_alive([1, 2, 3, 4, 5], client=client)
+    monkeypatch.setattr(hard, "R", 6)
+    with pytest.raises(hard.NoQuorum, match="only N=5"):
+        client.quorum_read(hard.OBJECT_ID)

@@ -19,6 +19,7 @@ from demo_hard_quorum import quorum_read, quorum_write
 from demo_medium_primary_backup import master_synchronous_write
 import demo_medium_primary_backup, os
 demo_medium_primary_backup.ACK_TIMEOUT_S = 30  # the machine may be busy
+CALLS = [master_push_update, lambda: quorum_write("a", "a"), lambda: master_synchronous_write("a")]
 
 def use(name, **client):
     master_push_update(**client)
@@ -40,7 +41,8 @@ def run(place, tmp_path):
 
 def test_the_manuals_examples_run_and_their_value_outlives_the_program(run):
     manual = (ROOT / "docs/guides/scripts-and-tours.md").read_text(encoding="utf-8")
-    first = run("-c", "".join(re.findall(r"```python\n(.*?)```", manual, re.S)))
+    examples = re.findall(r"```python\n(.*?)```", manual.partition("## Experiments")[0], re.S)
+    first = run("-c", "".join(examples))
 
     second = run("-c", "import demo_hard_quorum as s; print(s.quorum_read('histogram_matrix')[1:6])")
 
@@ -77,6 +79,76 @@ print(global_app_config, sorted(each.id.scheme for each in zk.get_acls("/lecture
     process = run("-c", program)
 
     assert process.stdout.endswith("{'chunk_size': 2048} ['digest', 'world']\n"), process.stderr
+
+
+# This program presses Ctrl-C while kazoo's own green thread runs.
+CTRL_C = """
+import signal, sys
+
+def press(frame, event, _):
+    if event == "call" and frame.f_code.co_name == "_read_response":
+        sys.setprofile(None)
+        signal.raise_signal(signal.SIGINT)
+
+for call in CALLS:
+    sys.setprofile(press)
+    try:
+        call()
+    except KeyboardInterrupt:
+        print("interrupted")
+print(use("b"), signal.getsignal(signal.SIGINT) is signal.default_int_handler)
+"""
+NEW_THREADS = """
+import threading
+
+def count_files_after(calls):
+    for _ in range(calls):
+        for call in CALLS:
+            thread = threading.Thread(target=call)
+            thread.start()
+            thread.join()
+    return len(os.listdir("/dev/fd"))
+
+print(count_files_after(1) - count_files_after(2))
+"""
+PLAIN_FORK = """
+use("a")
+if os.fork() == 0:
+    print(use("b"), flush=True)
+    os._exit(0)
+os.wait()
+"""
+# Before Python 3.13, a thread that has imported eventlet cannot be joined.
+IMPORT_IN_A_THREAD = f"""
+import sys, threading, time
+for code in ({IMPORTS!r}, "use('a')", "print(use('b'))"):
+    thread = threading.Thread(target=exec, args=(code, globals()), daemon=True)
+    thread.start()
+    while thread.ident in sys._current_frames():  # the test's time limit bounds this
+        time.sleep(0.05)
+"""
+
+
+def test_ctrl_c_interrupts_the_caller_and_the_next_call_works(run):
+    process = run("-c", f"import signal; signal.signal(2, signal.default_int_handler){IMPORTS}{CTRL_C}")
+
+    assert (process.stdout.count("interrupted\n"), process.stderr) == (3, "")
+    assert process.stdout.endswith("bsuccess True\n")
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no /dev/fd")
+def test_a_call_from_a_new_thread_leaks_no_file(run):
+    process = run("-c", IMPORTS + NEW_THREADS)
+
+    assert (process.stdout.splitlines()[-1], process.stderr) == ("0", "")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux can fork safely")
+@pytest.mark.parametrize("program", [IMPORTS + PLAIN_FORK, IMPORT_IN_A_THREAD], ids=["fork", "threads"])
+def test_a_write_does_not_wait_for_the_event_loop_of_another_process_or_thread(run, program):
+    process = run("-W", "ignore::DeprecationWarning", "-c", program)
+
+    assert (process.stdout.splitlines()[-1], process.stderr) == ("bsuccess", "")
 
 
 def test_the_changelogs_way_reads_what_the_functions_of_18_6_stored(place):

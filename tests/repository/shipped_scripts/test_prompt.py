@@ -1,0 +1,243 @@
+"""These tests make the manual's experiments, and the usual mistakes, with the lecture's functions."""
+
+import re
+import tempfile
+
+import eventlet
+import pytest
+
+import demo_easy_eventual as easy
+import demo_hard_quorum as hard
+import demo_medium_primary_backup as medium
+from tests.commands import ROOT
+
+pytestmark = pytest.mark.zookeeper(seeds=1, simulated=True, limit_s=1000)
+
+ALL = [1, 2, 3, 4, 5]
+
+
+@pytest.fixture(autouse=True)
+def own_disks(monkeypatch, tmp_path):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+
+
+@pytest.fixture
+def zk(zookeeper):
+    return zookeeper.client()
+
+
+def examples(page, heading):
+    """Return the Python examples in one section of a page."""
+    text = (ROOT / "docs" / page).read_text(encoding="utf-8")
+    return re.findall(r"```python\n(.*?)```", text.partition(f"# {heading}\n")[2].partition("\n##")[0], re.S)
+
+
+def experiment(heading):
+    return examples("guides/scripts-and-tours.md", heading)
+
+
+def tree(zk, path="/"):
+    zk.sync("/")
+    below = {name: tree(zk, f"{path.rstrip('/')}/{name}") for name in zk.get_children(path)}
+    return zk.get(path)[1].mzxid, below
+
+
+def set_sizes(monkeypatch, *sizes):
+    for name, size in zip("NWR", sizes, strict=True):
+        monkeypatch.setattr(hard, name, size)
+
+
+def test_the_guide_shows_both_versions_of_each_replica(zookeeper, capsys):
+    exec(*experiment("Look at the replicas"), {})
+
+    assert re.sub(r"(#\d) \w+", r"\1", capsys.readouterr().out).splitlines() == [
+        "replica 1:  green, writer's version #2, znode's version v1",
+        "replica 2:  green, writer's version #2, znode's version v1",
+        "replica 3:  green, writer's version #2, znode's version v2",
+        "replica 4: (red, writer's version #1, znode's version v1)",
+        "replica 5: (red, writer's version #1, znode's version v1)",
+    ]
+
+
+def test_showing_the_replicas_changes_nothing(zk):
+    hard.quorum_write("red", "x", dying=[1, 2])
+    hard.set_alive(ALL)
+    before = tree(zk)
+
+    hard.show_replicas("x")
+
+    assert tree(zk) == before
+
+
+def test_showing_a_missing_object_creates_nothing(zk):
+    with pytest.raises(hard.NeverWritten, match="/lecture"):
+        hard.show_replicas("x")
+
+    assert tree(zk)[1] == {}
+
+
+def test_the_guides_write_that_loses_three_replicas_is_in_doubt(zookeeper):
+    with pytest.raises(hard.OutcomeUnknown):
+        exec(*experiment("Kill replicas during a write"), dict(vars(hard)))
+
+    values = []
+    for alive in ([1, 2, 3], [3, 4, 5]):
+        hard.set_alive(alive)
+        values.append(hard.quorum_read("colour"))
+    assert values == [b"blue", b"pink"]
+
+
+def test_the_tutorials_replicas_stay_dead(zookeeper, capsys):
+    with pytest.raises(hard.OutcomeUnknown):
+        exec(*examples("tutorial.md", "1. Run the script"), {})
+
+    hard.show_replicas("colour")
+    assert re.findall(r": (.\w+),", capsys.readouterr().out) == ["(empty", "(empty", "(red", " blue", " blue"]
+
+
+@pytest.mark.parametrize("dying", [[0], [6], 2, "12"])
+def test_a_wrong_list_of_dying_replicas_creates_nothing(zk, dying):
+    with pytest.raises(ValueError, match="from 1 to 5"):
+        hard.quorum_write("red", "x", dying=dying)
+
+    assert tree(zk)[1] == {}
+
+
+@pytest.mark.parametrize("sizes", [(5, 4, 2), (5, 3, 4), (3, 2, 2), (7, 4, 4)])
+@pytest.mark.parametrize("call", [hard.quorum_read, lambda name: hard.quorum_write("blue", name)])
+def test_an_object_with_other_sizes_is_refused(zookeeper, monkeypatch, sizes, call):
+    hard.quorum_write("red", "x")
+    set_sizes(monkeypatch, *sizes)
+
+    with pytest.raises(ValueError, match=r"5, 3, 3.*new object_id"):
+        call("x")
+
+
+@pytest.mark.parametrize(("is_written", "sizes"), [(True, (5, 4, 2)), (False, (3, 2, 2))])
+def test_an_object_without_recorded_sizes_is_refused_once_they_are_known(zk, monkeypatch, is_written, sizes):
+    hard.quorum_write("red", "x")
+    zk.set("/lecture/objects/x", b"")
+    if is_written:
+        hard.quorum_write("blue", "x")
+    set_sizes(monkeypatch, *sizes)
+
+    with pytest.raises(ValueError, match="new object_id"):
+        hard.quorum_read("x")
+
+
+def test_impossible_sizes_are_refused_with_the_reason(zookeeper, monkeypatch):
+    set_sizes(monkeypatch, 5, 6, 3)
+
+    with pytest.raises(ValueError, match="between 1 and N"):
+        hard.quorum_write("red", "x")
+
+
+def test_a_weak_read_that_misses_the_only_write_says_why(zookeeper, monkeypatch):
+    set_sizes(monkeypatch, 5, 2, 2)
+    hard.set_alive([1, 2])
+    hard.quorum_write("red", "x")
+    hard.set_alive([4, 5])
+
+    with pytest.raises(hard.NeverWritten, match=r"R \+ W <= N"):
+        hard.quorum_read("x")
+
+
+def test_a_refusal_says_how_to_revive_the_replicas(zookeeper):
+    hard.quorum_write("red", "x")
+    hard.set_alive([1, 2])
+
+    with pytest.raises(hard.NoQuorum, match=r"set_alive.*/lecture/nodes"):
+        hard.quorum_read("x")
+
+
+def test_an_update_that_is_no_dict_gets_an_example(zookeeper):
+    with pytest.raises(TypeError, match="chunk_size"):
+        easy.master_push_update(4096)
+
+
+def add_job(zk, job_id, *znodes, outcome=None, payload=b"order"):
+    zk.create(f"/lecture/jobs/{job_id}", payload, makepath=True)
+    for name in znodes:
+        zk.create(f"/lecture/jobs/{job_id}/{name}")
+    if outcome:
+        zk.create(f"/lecture/jobs/{job_id}/outcome", outcome)
+
+
+def notify(zk):
+    """Call the listener as a ChildrenWatch does, and return the files on the backup's disk."""
+    medium.backup_replication_listener(zk.get_children("/lecture/jobs"))
+    zk.sync("/")
+    return {file.name: file.read_bytes() for file in medium.lecture_disk("backup").glob("*")}
+
+
+def test_the_guides_backup_serves_a_write_until_it_quits(zookeeper):
+    backup, write = experiment("Kill the backup")
+    exec(backup, first_prompt := {})
+    exec(write, {})
+
+    first_prompt["zk"].stop()
+
+    with pytest.raises(medium.WriteAborted):
+        exec(write, {})
+
+
+def test_a_write_says_once_that_it_has_its_own_backup(zookeeper, capsys):
+    medium.master_synchronous_write("order")
+
+    assert capsys.readouterr().out.count("a backup of its own") == 1
+
+
+@pytest.mark.parametrize("removed", ["/lecture", "/lecture/jobs/job_1"])
+def test_the_listener_serves_a_job_whose_name_was_used_before(zk, removed):
+    add_job(zk, "job_1", payload=b"old")
+    notify(zk)
+    zk.create("/lecture/jobs/job_1/outcome", b"success")
+    notify(zk)
+    zk.delete(removed, recursive=True)
+    add_job(zk, "job_1", payload=b"new")
+
+    assert notify(zk) == {"job_1": b"new"}
+    assert zk.exists("/lecture/jobs/job_1/backup_ack")
+
+
+@pytest.mark.parametrize(("file", "znodes"), [("a.draft", []), ("a", []), ("a", ["backup_ack"])])
+def test_a_restarted_listener_deletes_the_copy_of_an_aborted_job(zk, file, znodes):
+    add_job(zk, "a", *znodes, outcome=b"aborted")
+    medium.save(medium.lecture_disk("backup") / file, b"order")
+
+    assert notify(zk) == {}
+
+
+def test_the_listener_deletes_a_copy_at_its_first_call_after_the_abort(zk):
+    add_job(zk, "a")
+    before = notify(zk)
+    zk.create("/lecture/jobs/a/outcome", b"aborted")
+
+    assert (before, notify(zk)) == ({"a": b"order"}, {})
+
+
+def test_the_listener_does_not_replicate_an_aborted_job(zk, capsys):
+    add_job(zk, "a", outcome=b"aborted")
+
+    notify(zk)
+
+    assert capsys.readouterr().out == ""
+
+
+def test_the_listener_waits_for_no_outcome(zk):
+    add_job(zk, "a")
+
+    with eventlet.Timeout(1.5):  # in simulated time
+        assert notify(zk) == {"a": b"order"}
+
+
+def test_the_listener_asks_only_once_about_a_job_with_an_outcome(zk, monkeypatch):
+    add_job(zk, "a", outcome=b"success")
+    notify(zk)
+    add_job(zk, "b")
+    asked = []
+    monkeypatch.setattr(medium.CalledBackup, "catch_up", lambda _, job_id, settled: asked.append(job_id))
+
+    notify(zk)
+
+    assert asked == ["b"]
