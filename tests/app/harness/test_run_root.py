@@ -50,3 +50,27 @@ def test_a_root_that_cannot_be_removed_causes_only_warnings(place, protect, monk
     opened(place).close()
     warnings = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
     assert sum(f"{first.chroot}/own" in warning for warning in warnings) == 2
+
+
+@pytest.mark.parametrize(
+    ("name", "writes", "stays"),
+    [
+        ("mine", [], True),
+        ("mine", [b""], True),
+        ("mine-20270105", [], True),
+        ("mine-20270105", [b"data"], True),
+        ("hard-0123abcd", [], False),
+        ("cache-0123abcd", [b""], False),
+    ],
+)
+def test_a_run_removes_only_the_roots_of_killed_runs(place, monkeypatch, name, writes, stays):
+    monkeypatch.setattr(run_root, "ORPHANED_AFTER_S", -1)
+    client, root = place.client(), f"{paths.DEMOS}/{name}"
+    client.ensure_path(f"{root}/child")
+    for data in writes:
+        client.set(root, data)
+
+    opened(place).close()
+
+    client.sync("/")
+    assert bool(client.exists(f"{root}/child")) == stays

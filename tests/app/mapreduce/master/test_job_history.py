@@ -135,12 +135,36 @@ def test_old_pages_are_forgotten_with_their_records(participants, monkeypatch):
     past = JobHistory(a.client, primary, DAY_S)
     ids = [submit_and_retire(participants, primary, past) for _ in range(8)]
 
-    participants.create(paths.child_path(paths.history_page(0), "somebody-elses"), b"")
-
     assert past.delete_expired(0.0) == 0, "young"
     assert past.delete_expired(1e12) == 2, "of eight, the last three stay; and so does their page"
     assert [job_id for job_id, _ in past.before(None, 9)] == ids[:3:-1]
     assert [past.find(job_id) is not None for job_id in ids] == [False] * 4 + [True] * 4
+
+
+def test_the_expiry_passes_over_pages_that_another_program_uses(participants, monkeypatch):
+    monkeypatch.setattr(job_history, "PAGE_SIZE", 1)
+    monkeypatch.setattr(job_history, "KEEP_LAST", 1)
+    a, _, primary, _ = participants.pair()
+    past = JobHistory(a.client, primary, DAY_S)
+    ids = [submit_and_retire(participants, primary, past) for _ in range(6)]
+    foreign = [a.client.create(f"{paths.history_page(page)}/mine") for page in range(4)]
+
+    past.delete_expired(1e12)
+
+    assert all(map(a.client.exists, foreign))
+    assert [job_id for job_id in ids if past.find(job_id)] == ids[-1:]
+
+
+def test_the_expiry_of_transactions_keeps_another_programs_record(participants, monkeypatch):
+    monkeypatch.setattr(transactions, "KEEP_LAST", 0)
+    monkeypatch.setattr(transactions, "KEEP_S", -1)
+    a, _, primary, _ = participants.pair()
+    a.client.create(paths.outcome("mine"), b"committed", makepath=True)
+    primary.submit(new_id(), b"a payload")
+
+    transactions.delete_expired(a.client, primary.epoch)
+
+    assert a.client.get_children(paths.JOBS) == ["mine"]
 
 
 def test_retiring_a_job_starts_the_expiry_with_the_time_of_zookeeper(participants):

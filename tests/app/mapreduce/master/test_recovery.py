@@ -183,3 +183,18 @@ def test_a_deposed_master_does_not_remove_the_files_of_an_aborted_upload(job, re
     job.depose_master()
     recovery._clean_up()
     assert existing(files) == files
+
+
+@pytest.mark.parametrize("payload", [b"an order", b"", b'{"job": "mine"}'])
+@pytest.mark.parametrize("ack", [b"SYNCED", None])
+def test_a_new_master_leaves_another_programs_record_as_it_is(job, recovery, payload, ack):
+    path = job.client.create(paths.job(OTHER_ID), payload)
+    if ack:
+        job.client.create(paths.backup_ack(OTHER_ID), ack)
+    stored = job.client.get(path)
+
+    job.resources.primary.take_over(job.resources.primary.epoch)
+    for scan in (recovery._resume_jobs, recovery._clean_up, recovery._clean_up):
+        scan()
+
+    assert job.client.get(path) == stored
