@@ -10,6 +10,7 @@ from PIL import ExifTags, Image, PngImagePlugin, TiffImagePlugin
 
 from app.jobs import run_locally
 from app.jobs.equalize import JOB
+from app.jobs.job import Unusable
 from app.jobs.pictures.png import chunk
 from tests.app.jobs.reference import equalized, pixels
 
@@ -86,23 +87,33 @@ def test_iphone_sticker_yields_its_first_image_with_alpha(tmp_path):
 
 
 @pytest.mark.parametrize("kind", ["tiff", "png", "jpg"])
-def test_oversized_profile_is_dropped_and_other_metadata_is_kept(tmp_path, kind):
-    large = PROFILES["L"] + RANDOM.bytes(2_000_000)
-    new = made(tmp_path, saved(tmp_path, kind, icc_profile=large, exif=EXIF, dpi=(150, 150)))
-    assert "icc_profile" not in new.info
-    assert new.getexif()[271] == "A camera"
-    assert kind == "tiff" or new.getexif()[274] == 6
-    assert new.info["dpi"] == pytest.approx((150, 150), abs=0.1)
+@pytest.mark.parametrize("size", [132_000, 2_000_000])
+def test_a_picture_with_an_oversized_profile_is_refused(tmp_path, kind, size):
+    path = saved(tmp_path, kind, icc_profile=PROFILES["L"] + RANDOM.bytes(size))
+    with pytest.raises(Unusable, match="colour profile takes more than 128 KiB"):
+        made(tmp_path, path)
 
 
-def test_smaller_metadata_is_kept_in_preference_to_larger(tmp_path):
-    """The text and the profile do not both fit, and the profile comes first in the file."""
+def test_other_metadata_does_not_displace_the_profile(tmp_path):
     text = PngImagePlugin.PngInfo()
     text.add_text("Title", "A lake" * 5_000)
     profile = PROFILES["L"] + RANDOM.bytes(110_000)
     new = made(tmp_path, saved(tmp_path, "png", icc_profile=profile, pnginfo=text))
-    assert new.info["Title"] == "A lake" * 5_000
-    assert "icc_profile" not in new.info
+    assert (new.info["Title"], new.info["icc_profile"]) == ("A lake" * 5_000, profile)
+
+
+def test_smaller_metadata_is_kept_in_preference_to_larger(tmp_path):
+    text = PngImagePlugin.PngInfo()
+    text.add_text("Comment", "x" * 110_000)
+    text.add_text("Title", "A lake" * 5_000)
+    assert list(made(tmp_path, saved(tmp_path, "png", pnginfo=text)).text) == ["Title"]
+
+
+def test_a_heic_keeps_a_profile_of_several_jpeg_segments(tmp_path):
+    pillow_heif = pytest.importorskip("pillow_heif")
+    profile = PROFILES["RGB"] + RANDOM.bytes(100_000)
+    pillow_heif.from_pillow(Image.new("RGB", (64, 64))).save(tmp_path / "in.heic", icc_profile=profile)
+    assert made(tmp_path, tmp_path / "in.heic").info["icc_profile"] == profile
 
 
 def test_orientation_survives_when_exif_is_too_large(tmp_path):
