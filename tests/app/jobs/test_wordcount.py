@@ -271,3 +271,14 @@ def test_the_refusal_of_another_encoding_names_the_line(tmp_path, monkeypatch, w
     monkeypatch.setattr(wordcount, "MAX_PIECE_BYTES", 10_000)
     text = b"a line\n" * lines_before + f"in {word} too\n".encode(encoding)
     assert f"(line {lines_before + 1:,})" in str(refusal(text, tmp_path))
+
+
+@pytest.mark.parametrize("apostrophe", "’‘‛ʼ´＇")
+def test_the_kind_of_apostrophe_is_ignored_at_every_place(apostrophe, tmp_path):
+    text = "goin' can't 'tis dogs' rock'n'roll п'ять 1'000".replace("'", apostrophe)
+    expected = ["goin", "can't", "tis", "dogs", "rock'n'roll", "п'ять", "1'000"]
+    assert counted(run_locally(JOB, put(text, tmp_path), tmp_path)) == dict.fromkeys(expected, 1)
+
+
+def test_a_backtick_is_an_apostrophe_only_between_letters():
+    assert words("can`t `code` 用`make`做") == ["can't", "code", "用", "make", "做"]
