@@ -3,7 +3,7 @@
 Every package of the project may import it. It is not an interface for users' programs.
 
     folders            where the project's parts are
-    job_edits          whether a job's files have been edited
+    job_edits          how a process loads a job's edited modules
     protocols          what belongs to each built-in protocol
     shell              how a command is written for the user's shell
     simulation_errors  how the simulation tells the grader that the machine is at fault

@@ -9,7 +9,7 @@ import pytest
 
 from app.jobs.execution.calls import Cut, Finish, Map, Reduce
 from app.jobs.execution.checksummed_files import EMPTY
-from app.mapreduce import job_process
+from app.mapreduce import job_code, job_process
 from tests.commands import ROOT, python
 
 JOB = """
@@ -24,6 +24,7 @@ def value(name):
     if name == "lazy":
         import lazy
         return lazy.VALUE
+    name = "../../stopwords" if name == "top" else name
     if name == "log":
         with (HERE / "log").open("a") as log:
             log.write("a call")
@@ -83,6 +84,10 @@ def rename_a_draft(project, value):
     draft.replace(project / "app/jobs/renamed")
 
 
+def write_in_the_top_folder(project, value):
+    (project / "stopwords").write_text(value)
+
+
 def create(project, value):
     if value == "new":
         (project / "app/jobs/created").write_text(value)
@@ -100,7 +105,7 @@ def write_module(project, value):
 
 
 WRITERS = {"text": write_text, "renamed": rename_a_draft, "created": create}
-WRITERS |= {"table.db": write_table, "lazy": write_module}
+WRITERS |= {"table.db": write_table, "lazy": write_module, "top": write_in_the_top_folder}
 
 
 @pytest.mark.parametrize("name", WRITERS)
@@ -126,11 +131,22 @@ def test_a_master_uses_an_edited_file_whichever_call_is_its_first(process, proje
         assert given["out"].read_text() == "new"
 
 
-def test_without_an_edit_the_process_stays(process, tmp_path):
-    mapped(process, "text", tmp_path / "first")
-    before = process.pid
-    mapped(process, "text", tmp_path / "second")
-    assert process.pid == before
+def pids_of_two_uploads(process, folder):
+    (source := folder / "source").write_text("text")
+    pids = set()
+    for _ in range(2):
+        process.call(Cut(job="wordcount", source=source, array=folder / "array", chunk_size=1))
+        pids.add(process.pid)
+    return pids
+
+
+def test_an_unedited_built_in_job_keeps_its_process(process, tmp_path):
+    assert len(pids_of_two_uploads(process, tmp_path)) == 1
+
+
+def test_an_edited_built_in_job_gets_a_new_process(process, tmp_path, monkeypatch):
+    monkeypatch.setitem(job_code.SHIPPED, "wordcount", "the digest before the edit")
+    assert len(pids_of_two_uploads(process, tmp_path)) == 2
 
 
 def test_a_job_that_writes_a_log_keeps_its_process_while_its_uploads_run(process, tmp_path):
@@ -148,8 +164,8 @@ from app.jobs.execution.calls import Cut
 from lab.simulated.job_reloading import ReloadingJobs
 
 jobs, source = ReloadingJobs(), Path("source")
-data, module = Path("app", "jobs", "text"), Path("lazy").with_suffix(".py")
-for name, file, text in [("text", data, "{}"), ("lazy", module, "VALUE = '{}'")]:
+data, module, top = Path("app", "jobs", "text"), Path("lazy").with_suffix(".py"), Path("stopwords")
+for name, file, text in [("text", data, "{}"), ("lazy", module, "VALUE = '{}'"), ("top", top, "{}")]:
     source.write_text(name)
     for value in ("old", "new"):
         file.write_text(text.format(value))
@@ -159,7 +175,7 @@ for name, file, text in [("text", data, "{}"), ("lazy", module, "VALUE = '{}'")]
 
 def test_the_simulated_lab_uses_edited_files(project):
     output = python("-c", IN_ONE_PROCESS, cwd=project, check=True).stdout
-    assert output.split() == [".old", ".new"] * 2
+    assert output.split() == [".old", ".new"] * 3
 
 
 def test_the_simulated_lab_logs_a_line_once_after_an_edit(project):
@@ -169,4 +185,4 @@ def test_the_simulated_lab_logs_a_line_once_after_an_edit(project):
 
     errors = python("-c", IN_ONE_PROCESS, cwd=project, check=True).stderr
 
-    assert errors.split() == ["imported"] * 3  # at first, and after each of two edits
+    assert errors.split() == ["imported"] * 6  # once for each upload
