@@ -122,13 +122,13 @@ class Fault(StrEnum):
     EXPIRE = FaultKind("expire", "The [session|sessions] of {} [expires|expire]")
     INVALID = FaultKind("invalid", "An invalid configuration is written: {}")
     CUT_LINK = FaultKind(
-        "cut link", "The link of {} is cut", _NETWORK, meaning="some clients could not reach most replicas"
+        "cut link", "The link of {} is cut", _NETWORK, meaning="some clients could not reach some replicas"
     )
     SLOW_LINK = FaultKind(
         "slow link",
         "The link of {} becomes slow",
         _NETWORK,
-        meaning="some clients reached most replicas with a delay",
+        meaning="some clients reached some replicas with a delay",
     )
     KILL_SERVER = FaultKind(
         "kill server", "ZooKeeper server {} is killed", _SERVER, meaning="a ZooKeeper server was killed"

@@ -34,11 +34,13 @@ def split_acts(trace: Trace) -> list[Act]:
     variant = None
     # An exercise runs only the correct version's code, with a flaw patched in, so it must not be called that.
     has_naive = any(event["kind"] == "chapter" and event["protocol"] == "notes" for event in trace.events)
+    sizes = trace.header.get("quorum")
+    is_weak = sizes and sizes["r"] + sizes["w"] <= sizes["n"]  # then no version is correct
     act_of_operation: dict[int, Act] = {}
     for event in trace.events:
         kind = event["kind"]
         if kind == "chapter":
-            variant = _VARIANTS[event["protocol"]] if has_naive else None
+            variant = _VARIANTS[event["protocol"]] if has_naive and not is_weak else None
         elif kind == "act":
             acts.append(Act(len(acts), event["title"], event.get("scene"), variant))
         elif kind == "verdict":

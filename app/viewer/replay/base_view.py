@@ -473,7 +473,9 @@ class View:
 
     def _unanswered(self, event: Event, exchange: Exchange, request: Message) -> None:
         sender, target = request.source, request.target
-        consequence = ", so it cannot know whether its write took effect" if exchange.is_write else ""
+        call = self.calls.get(exchange.operation or 0)
+        is_awaited = exchange.is_write and (call is None or call.ending is None)
+        consequence = ", so it cannot know whether its write took effect" if is_awaited else ""
         clause = Clause(f"{sender.name} gets no reply from ", consequence)
         subject = target
         if target.kind == "znode":

@@ -238,7 +238,8 @@ class QuorumView(View):
 
     def _is_past_query(self, call: Call) -> bool:
         """Return whether an operation of the correct version has enough replies, and has begun to write."""
-        needed = self._replies_needed(call) if call in self._sent else None
+        always_writes = self._sizes and self._sizes["r"] < self._sizes["w"]  # even if no replica needs it
+        needed = self._replies_needed(call) if call in self._sent or always_writes else None
         return needed is not None and len(call.notes) >= needed
 
     def _query_clause(self, call: Call, sender: Lane) -> Clause:

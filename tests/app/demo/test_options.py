@@ -8,6 +8,9 @@ import time
 import pytest
 
 from app.checker.json_lines import read_history
+from app.trace.reader import read_trace
+from app.viewer.replay.act_splitting import split_acts
+from app.viewer.replay.scene_building import tell_scenes
 from tests.app.demo.playing import FIRST_IS_FAST, ROOT, RunningDemo, acts_in, demo_root_znodes
 
 SMALL_LOAD = ("--operations", "12", "--clients", "3")
@@ -83,11 +86,33 @@ def test_history_on_standard_output_moves_the_story_to_standard_error(simulate):
     assert "Correct version" not in played.stderr
 
 
-def test_weak_quorums_cause_a_violation(simulate):
-    played = simulate("hard", "--weak", "--r", "2", "--w", "2", "--protocol", "full", *SMALL_LOAD)
-    assert played.verdict.startswith("VERDICT violated: "), str(played)
-    assert played.status == 1
-    assert played.titles[1].startswith("Weak quorums")
+@pytest.mark.parametrize(
+    ("n", "w", "r"), [(3, 1, 1), (3, 1, 2), (3, 2, 1), (5, 2, 2), (5, 3, 2), (5, 1, 3), (5, 4, 1)]
+)
+def test_weak_quorums_show_a_stale_read_and_then_run_the_workload(n, w, r, simulate):
+    played = simulate("hard", *f"--weak --n {n} --w {w} --r {r} --operations 4".split())
+
+    assert (played.status, played.stderr) == (1, ""), str(played)
+    assert [title.partition(":")[0] for title in played.titles[1:]] == ["Weak quorums", "Workload"]
+    said = " ".join(" ".join(played.acts[1]).split())
+    assert re.findall(r"\) (blue|green)", said) == ["blue"] * w + ["green"] * (n - w)
+    assert "and returns green" in said
+    assert re.search(r'violated: client-1 read "green" .* write of "blue" had completed', said)
+
+
+def test_a_weak_tour_is_not_called_correct_and_asks_about_no_other_sizes(simulate, tmp_path):
+    files = ("--timeline", str(tmp_path / "page"), "--trace", str(tmp_path / "trace"))
+    played = simulate(
+        "hard", *["--weak", "--n", "3", "--w", "2", "--r", "1", "--operations", "4", "--step"], *files
+    )
+    trace = read_trace((tmp_path / "trace").read_text(encoding="utf-8").split("\n"))
+
+    assert "Predict: " in played.stdout
+    assert not re.search(r"correct\s+version|five", played.stdout)
+    assert {act.variant for act in split_acts(trace)} == {None}
+    assert "Version with R + W ≤ N" in chapters_of(tmp_path / "page")[0].values()
+    told = " ".join(step.text for scene in tell_scenes(trace, [2]) for step in scene.board.steps)
+    assert "returns green. It heard from replica 3, and saw no other value" in told
 
 
 @pytest.mark.parametrize(

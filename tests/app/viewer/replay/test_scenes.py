@@ -10,6 +10,7 @@ import pytest
 from app.viewer import page, replay_data
 from app.viewer.__main__ import main
 from app.viewer.replay.scene_alignment import align
+from app.viewer.replay.scene_building import tell_scenes
 from app.viewer.replay.scene_packing import MARGIN, PART_LENGTH
 from app.viewer.replay.storyboard import Step
 from app.viewer.replay.value_formatting import Palette, shown
@@ -409,3 +410,20 @@ def test_the_replies_in_a_students_format_share_the_room_on_the_card():
         builder.reply(builder.send("get", replica), data="[7, client-3-7]", version=1)
     replies = at_the_end(only_scene(builder))["ada"]["replies"]
     assert [text for text, _ in replies] == ["…t-3-7"] * 3
+
+
+@pytest.mark.parametrize("is_complete", [True, False])
+def test_a_lost_reply_leaves_only_an_unfinished_write_in_doubt(is_complete):
+    builder = TraceBuilder()
+    builder.invoke("write", "red")
+    request = builder.send("set", 2, data="red")
+    if is_complete:
+        builder.finish(value="red")
+    builder.act("no_reply", request=request, reason="lost")
+    if not is_complete:
+        builder.finish("unknown", "red")
+
+    told = " ".join(step.text for scene in tell_scenes(builder.trace()) for step in scene.board.steps)
+
+    assert "gets no reply" in told
+    assert ("cannot know" in told) != is_complete
