@@ -11,4 +11,5 @@ from app import jobs
 
 if __name__ == "__main__":
     jobs.__path__.extend(sys.argv[1:] or [str(Path(__file__).parent / "chaos_jobs")])
+    del sys.argv[1:]  # a worker takes no arguments
     runpy.run_module("app", run_name="__main__", alter_sys=True)

@@ -77,3 +77,10 @@ def imported_by(path):
             yield from (alias.name.partition(".")[0] for alias in node.names)
         elif isinstance(node, ast.ImportFrom) and node.module:
             yield node.module.partition(".")[0]
+
+
+def test_the_workers_help_starts_no_worker():
+    process = python("-m", "app", "--help", env={"PORT": "invalid"})  # a worker would exit with an error
+
+    assert (process.returncode, process.stderr) == (0, "")
+    assert process.stdout.startswith("usage: python -m app")
