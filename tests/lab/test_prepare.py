@@ -8,6 +8,7 @@ import re
 import shlex
 import shutil
 import signal
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -131,7 +132,7 @@ def test_advice_depends_on_pips_error(tmp_path, said, remedy):
     python = tmp_path / "bin" / "python"
     python.parent.mkdir()
     python.write_text(
-        f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *--version) ;;\n"
+        f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *--version|*download*) ;;\n"
         f"*) echo '{said}'; exit 1;; esac\n"
     )
     python.chmod(0o755)
@@ -229,3 +230,24 @@ def test_the_advice_for_a_missing_venv_module_updates_the_package_lists(user_id,
     monkeypatch.setenv(prepare.CONSENT_VARIABLE, "no")
     with pytest.raises(prepare.SetupError, match=r"apt-get update && (sudo )?apt-get install python3"):
         prepare.pip_for(sys.executable)
+
+
+def test_a_source_without_any_package_is_blamed_on_the_network(monkeypatch):
+    """For pip, a login page is an index that lists no versions."""
+    said = {"install": "ERROR: conflicting dependencies", "download": "ERROR: No matching distribution"}
+    monkeypatch.setattr(prepare, "pip_for", lambda python: [])
+    monkeypatch.setattr(prepare, "sources_of", lambda pip: {})
+    monkeypatch.setattr(prepare, "output_if_failed", lambda words, sources: [said[words[0]]])
+
+    with pytest.raises(prepare.SetupError, match="check the network"):
+        prepare.install("python", "demo")
+
+
+def test_a_moved_environment_of_uv_is_noticed_if_the_shell_is_bash(tmp_path, monkeypatch):
+    (tmp_path / "bin").mkdir()
+    refuse_to_be_run = '[ "${BASH_SOURCE-}" = "$0" ] && exit 33'
+    (tmp_path / "bin" / "activate").write_text(f"{refuse_to_be_run}\nVIRTUAL_ENV=/former/folder\n")
+    run = subprocess.run
+    monkeypatch.setattr(subprocess, "run", lambda words, **options: run(["bash", *words[1:]], **options))
+
+    assert prepare.was_moved(tmp_path)
