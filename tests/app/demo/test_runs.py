@@ -38,7 +38,7 @@ def exists(client, path):
 
 def abandoned(client):
     """Create what a killed run leaves, a non-empty root without an owner, and return its path."""
-    root = paths.run("killed-1")
+    root = paths.run("hard-0123abcd")
     zk.ensure(client, (f"{root}/nodes", f"{root}/objects/x/replica_1"), zk.Deadline(STEP_S))
     return root
 

@@ -30,6 +30,7 @@ def child(monkeypatch):
     """Return the fake child process. It takes ``call_s`` seconds for a call, and notes it in ``served``."""
     child = Mock(call_s=1.0, served=[])
     child.process.poll.return_value = None
+    child.may_be_stale.return_value = False
 
     def start(_, files):
         child.files = files
