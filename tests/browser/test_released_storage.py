@@ -69,3 +69,10 @@ def test_each_address_of_a_game_shows_the_same_game(visit, recorded):
         page = visit(game["address"])
         assert page.locator("#game[data-status]").get_attribute("data-status") == game["status"], game
         assert page.locator("#game .operation").all_text_contents() == game["history"]
+
+
+@pytest.mark.parametrize("recorded", RELEASES[RELEASES.index("19.0") :], indirect=True)
+def test_the_typed_histories_are_unchanged(visit, recorded):
+    for address, history in recorded["shown"]["histories"].items():
+        visit("licences.txt")  # a new fragment alone would not load the page
+        assert visit(address).locator("textarea").input_value() == history
