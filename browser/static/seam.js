@@ -70,7 +70,7 @@ function asCoursePage(page) {
     .replace("<script", '<script src="../clock.js"></script>\n<script')
     .replace("</head>", '<link rel="stylesheet" href="../lab_frame.css">\n</head>')
     .replaceAll("MapReduce replication lab", "The lab")
-    .replace("</header>", `</header>\n<p id="introduction" role="note">${INTRODUCTION}</p>`);
+    .replace('<div id="lesson-words"', `<p id="introduction" role="note">${INTRODUCTION}</p>$&`);
 }
 
 /** As the page needs it: in a frame, with the laboratory's clock, and pictures as this browser shows them. */

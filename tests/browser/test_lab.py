@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from app.lesson.questions import LESSON
+from tests.app.classroom.live.test_downloads import check_the_downloads
 from tests.app.classroom.live.test_lesson import SEEN, done_whole
 from tests.app.web.page.conftest import Tab
 from tests.browser.pages import accessibility_faults, confined, layout_faults, open_page, wait_until
@@ -171,6 +172,10 @@ def test_laboratory_can_pause_and_rewind_to_the_same_run(lab, tab):
     rewound = FramedTab(tab)
 
     assert [rewound.fetched(path) for path in ("jobs", "bench/history.jsonl")] == happened
+
+
+def test_each_download_link_delivers_its_file(lab, tab):
+    check_the_downloads(lab, tab)
 
 
 def test_the_laboratory_shows_all_nine_steps(lab, tab):

@@ -74,6 +74,7 @@ const stream = new Stream({
     faults.show(all.classroom?.harms);
     if (changed) resumeLoad();
     lesson.take(all.classroom?.lesson);
+    lesson.renew();
     lesson.answers.take(all.classroom?.ballot);
     showRegisters(all.classroom?.bench);
     if (changed) connected(`Failover: ${shortName(master)} is the new master`, withoutMaster);
@@ -81,6 +82,7 @@ const stream = new Stream({
   },
   resumed() {
     strip.lost = 0;
+    lesson.renew();
     showPods(told); // nothing has changed, or it follows
     connected(here());
   },
@@ -92,7 +94,11 @@ const stream = new Stream({
   strip: (news) => strip.take(news),
   harms: (news) => faults.show(news),
   bench: showRegisters,
-  lesson: (news) => lesson.take(news),
+  lesson(news) {
+    lesson.take(news);
+    if (document.hidden) stream.seen(); // another page may have taken control
+  },
+  isNeeded: () => lesson.open && lesson.leads,
   ballot: (news) => lesson.answers.take(news),
   log: (news) => logs.take(news),
   lost(why) {
@@ -131,5 +137,5 @@ document.documentElement.classList.toggle("look", location.search === "?look");
 ignoreSecondClicks();
 wireConfiguration();
 wireQuorum();
-const lesson = new Lesson({ pods, faults, ask, convicted, dial, load });
+const lesson = new Lesson({ pods, job, faults, ask, convicted, dial, load });
 stream.open();

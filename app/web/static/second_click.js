@@ -4,9 +4,11 @@
 
 // A second click counts on a form field, and on a control that steps through something, if it got the first click too.
 const REPEATING = "[data-repeats], input, select, textarea";
-// Safari on a phone does not count taps, so two taps are a double tap if they are this close.
-const DOUBLE_TAP_MS = 300;
-const DOUBLE_TAP_PX = 30;
+// A click is the second of a double click if it is this close to the last click that counted.
+const DOUBLE_MS = 300;
+const DOUBLE_PX = 30;
+
+/** @typedef {{event: PointerEvent, control: Element | null}} Press */
 
 /** @param {EventTarget | null} target */
 function repeatingControl(target) {
@@ -14,29 +16,30 @@ function repeatingControl(target) {
 }
 
 /**
- * @param {PointerEvent} first
- * @param {PointerEvent} second
+ * @param {Press | undefined} first the last press that counted on this page
+ * @param {Press} second
+ * @param {number} count the browser's count of clicks on one spot, which has the system's longer time limit
  */
-function isDoubleTap(first, second) {
-  const distance = Math.hypot(second.clientX - first.clientX, second.clientY - first.clientY);
-  return second.pointerType === "touch" && second.timeStamp - first.timeStamp < DOUBLE_TAP_MS && distance < DOUBLE_TAP_PX;
+function isDouble(first, { event, control }, count) {
+  if (!first) return count > 1 && event.timeStamp < DOUBLE_MS; // the first click has opened this page, at the time 0
+  if (first.event === event || (control && control === first.control)) return false;
+  const distance = Math.hypot(event.clientX - first.event.clientX, event.clientY - first.event.clientY);
+  const isSameSpot = distance < DOUBLE_PX && (count > 1 || event.pointerType === "touch"); // Safari does not count taps
+  return isSameSpot && event.timeStamp - first.event.timeStamp < DOUBLE_MS;
 }
 
 /** Stops the second click of a double click or double tap, before any other listener gets it. */
 export function ignoreSecondClicks() {
-  /** @type {{event: PointerEvent, control: Element | null} | undefined} */
-  let lastPress;
-  let [isSecondTap, isRepeated] = [false, false];
-  addEventListener("pointerdown", (event) => {
-    const control = repeatingControl(event.target);
-    isSecondTap = lastPress !== undefined && isDoubleTap(lastPress.event, event);
-    isRepeated = control !== null && control === lastPress?.control;
-    lastPress = { event, control };
-  }, { capture: true });
+  /** @type {Press | undefined} */
+  let latest;
+  /** @type {Press | undefined} */
+  let counted;
+  addEventListener("pointerdown", (event) => (latest = { event, control: repeatingControl(event.target) }), { capture: true });
   addEventListener("click", (event) => {
-    const isSecond = event.detail > 1 || (event.detail === 1 && isSecondTap); // a key's click has the detail 0
-    if (!isSecond || isRepeated) return;
-    event.preventDefault();
-    event.stopImmediatePropagation();
+    if (!latest || !event.detail) return; // a key's click has the detail 0
+    if (isDouble(counted, latest, event.detail)) {
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    } else counted = latest;
   }, { capture: true });
 }

@@ -9,7 +9,7 @@ const HIDDEN_MS = 10_000; // a hidden page gives its connection back
 const LONGEST_PAUSE_MS = 1_500;
 
 export class Stream {
-  /** `on[kind](data)` for every event; `on.lost(why)` when the connection has ended. */
+  /** `on[kind](data)` for every event; `on.lost(why)` when the connection has ended; `on.isNeeded()` keeps it while hidden. */
   constructor(on) {
     this.on = on;
     this.logs = false;
@@ -35,6 +35,7 @@ export class Stream {
         this.tries = 0;
         if (event.lastEventId) this.last = event.lastEventId;
         this.on[kind]?.(JSON.parse(event.data));
+        dispatchEvent(new Event("news"));
       });
     }
     source.addEventListener("error", () => {
@@ -74,6 +75,7 @@ export class Stream {
     clearTimeout(this.hiding);
     if (document.hidden) {
       this.hiding = setTimeout(() => {
+        if (this.on.isNeeded()) return;
         clearTimeout(this.again);
         this.source?.close();
         this.source = null;

@@ -46,7 +46,7 @@ def done_whole(tab):
     """Perform every click of the current step, and return the lesson's final text."""
     for _ in range(CLICKS):
         assert did(tab).startswith(("Predict: ", "Unexpected result: "))
-        tab.page.keyboard.press("Enter")
+        tab.press("#lesson-do")
         text = did(tab)
         if phase(tab) == "result":
             return text
@@ -68,7 +68,7 @@ SEEN = (
 
 
 @pytest.mark.timeout(900)
-def test_whole_lesson_can_be_done_with_the_enter_key(tab, cluster, axe):
+def test_whole_lesson_can_be_done_with_the_keyboard(tab, cluster, axe):
     tab.page.set_viewport_size({"width": 1366, "height": 768})
     tab.press("#lesson-open")
     for number, (selector, *words) in enumerate(SEEN, 1):

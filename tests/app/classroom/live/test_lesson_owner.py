@@ -7,19 +7,21 @@ import pytest
 from app.lesson.questions import LESSON
 from tests.app.classroom.live.conftest import PAGE
 from tests.app.classroom.live.test_feedback import go
-from tests.app.classroom.live.test_lesson import did
+from tests.app.classroom.live.test_lesson import come_to, did, done_whole, phase
 from tests.app.classroom.live.test_one_lesson import runs
 from tests.app.web.page.conftest import Tab
 
 pytestmark = pytest.mark.slow
 
-# Runs the timers of a hidden tab at once, so that the page gives its event stream back.
+# Runs the timers of a hidden tab at once, so that the page gives its event stream back unless it needs it.
+# A hidden tab also gets no animation frames.
 HIDE = """() => {
     const later = setTimeout;
     Object.defineProperty(document, "hidden", { value: true });
     window.setTimeout = (act) => act();
     document.dispatchEvent(new Event("visibilitychange"));
     window.setTimeout = later;
+    window.requestAnimationFrame = () => {};
 }"""
 
 
@@ -54,7 +56,7 @@ def test_a_duplicated_tab_only_watches(instructor):
 def test_another_browser_that_took_control_keeps_the_step_and_the_votes_after_a_reload(instructor, tab_of):
     other = tab_of()
     other.press("#lesson-open")
-    go(other, "#lesson-do")
+    go(other, "#lesson-take")
     other.page.evaluate("localStorage.clear()")
 
     with other.page.expect_response(lambda response: response.url.endswith("/lesson") and is_claim(response)):
@@ -102,11 +104,65 @@ def test_voting_closes_before_the_first_action_and_stays_closed_after_a_reload(i
 
 def test_voting_stays_closed_when_the_step_is_repeated(instructor, cluster):
     go(instructor, "#lesson-back")
-    for label in ("Why?", "Repeat", "Why?"):
-        instructor.press("#lesson-do")
+    for button, following in (("do", "result"), ("do", "explanation"), ("repeat", "result")):
+        instructor.press(f"#lesson-{button}")
         did(instructor)
-        instructor.says("#lesson-do", label)
+        assert phase(instructor) == following
     position = {"page": PAGE, "step": 0, "clicks": 0, "take": True}  # as while the repetition runs
     assert cluster.http.post(f"{cluster.master_url()}/lesson", json=position).status_code == 200
 
     assert vote(cluster, "0.1") == 409
+
+
+def test_a_page_that_takes_control_continues_after_the_last_action(tab, tab_of):
+    come_to(tab, 6, 1)
+    other = tab_of()
+    other.press("#lesson-open")
+    other.says("#lesson-do", LESSON[5]["do"][1])
+
+    go(other, "#lesson-take")
+
+    other.page.wait_for_selector("#lesson-take", state="hidden")
+    assert other.page.text_content("#lesson-do") == LESSON[5]["do"][1]
+    other.press("#lesson-do")
+    assert did(other).startswith("Predict: ")
+
+
+def test_a_reload_in_the_middle_of_a_step_continues_that_step(tab, cluster):
+    come_to(tab, 4, 1)
+    with tab.page.expect_response(lambda response: '"clicks":2' in str(response.request.post_data)):
+        tab.press("#lesson-do")
+
+    tab.page.reload()
+
+    tab.says("#lesson-do", LESSON[3]["do"][2])
+    tab.press("#lesson-do")
+    did(tab)
+    assert phase(tab) == "result"
+    tab.press("#lesson-next")
+    cluster.settle()
+
+
+def test_the_master_crashes_as_planned_in_a_hidden_tab(tab, cluster):
+    come_to(tab, 2, 0)
+    tab.page.evaluate(HIDE)
+
+    done_whole(tab)
+
+    tab.says("#connection", "is the new master")
+    tab.press("#lesson-next")
+    cluster.settle()
+
+
+def test_the_phones_get_a_missed_step_as_soon_as_the_page_has_a_master_again(tab_of, cluster):
+    tab = tab_of(blank=True)
+    tab.page.add_init_script("window.setInterval = () => {}")  # no periodic renewal
+    tab.open()
+    runs(tab)
+    tab.page.route("**/lesson", lambda route: route.abort(), times=1)
+    with tab.page.expect_event("requestfailed"):
+        tab.press("#lesson-next")
+
+    go(tab, "#show-logs")  # this reconnects the event stream
+
+    assert vote(cluster, "1.1") == 200

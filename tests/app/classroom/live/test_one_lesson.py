@@ -32,12 +32,12 @@ def test_second_page_takes_over_the_lesson_and_keeps_it_after_failover(tab, tab_
     tab.until("old => document.querySelector('#lesson-title').textContent !== old", arg=title)
     other.says("#lesson-title", str(tab.page.text_content("#lesson-title")))
     assert other.page.is_disabled("#lesson-next")
-    other.press("#lesson-do")
+    other.press("#lesson-take")
     tab.says("#lesson-words", "Another page controls the lesson")
     cluster.kill(cluster.who("master"))
     for viewer in (tab, other):
         viewer.says("#connection", "is the new master")
-    other.page.wait_for_selector("#lesson-next:enabled")
+    other.page.wait_for_selector("#lesson-next[aria-disabled=false]")
     assert tab.page.is_disabled("#lesson-next")
 
 

@@ -1,18 +1,20 @@
-"""These tests double-click every control of the lesson, and check that each has the effect of one click."""
+"""These tests check that a deliberate click in the lesson counts, and that a double click counts once."""
 
 import pytest
 
 from tests.app.classroom.live.test_lesson_owner import vote
+from tests.app.classroom.live.test_one_lesson import runs
+from tests.pointer import Pointer
 
 pytestmark = pytest.mark.slow
 
 
 def double_click(tab, control, then):
     """Click a control, wait for the element ``then``, and send the second click to the same spot."""
-    tab.page.hover(control)
-    for count in (1, 2):
-        tab.page.mouse.down(click_count=count)
-        tab.page.mouse.up(click_count=count)
+    tab.pointer = getattr(tab, "pointer", None) or Pointer(tab.page)
+    tab.pointer.aim(control)
+    for after_ms in (1000, 150):
+        tab.pointer.click(after_ms)
         tab.page.wait_for_selector(then)
 
 
@@ -60,3 +62,46 @@ def test_the_voting_address_keeps_its_host_and_port_on_one_line(with_address):
     heights = "all => all.map((part) => part.offsetHeight)"
     scheme, host, path = with_address.page.eval_on_selector_all("#votes-address span", heights)
     assert scheme == host == path
+
+
+@pytest.mark.parametrize("size", [(1366, 768), (1024, 768), (375, 553), (667, 375)], ids=str)
+def test_a_resting_mouse_leads_through_all_steps_and_back_and_runs_no_experiment(size, with_address):
+    tab = with_address
+    tab.page.set_viewport_size({"width": size[0], "height": size[1]})
+    pointer = Pointer(tab.page)
+    for button, steps in (("#lesson-next", [*range(2, 10), 9]), ("#lesson-back", [*range(8, 0, -1), 1])):
+        pointer.aim(button)
+        for step in steps:
+            pointer.click(350)
+            assert tab.page.text_content("#lesson-title").startswith(f"{step} of 9")
+            assert pointer.is_over(button)
+    assert not [url for url in tab.requests if url.endswith("/lesson/ballot")], (
+        "each experiment closes the vote"
+    )
+
+
+def test_a_dropped_click_does_not_extend_the_time_of_a_double_click(tab):
+    runs(tab)
+    Pointer(tab.page).aim("#lesson-next").click().click(200).click(200)
+    assert tab.page.text_content("#lesson-title").startswith("3 of 9")
+
+
+def test_next_keeps_the_focus_up_to_the_last_step(tab):
+    runs(tab)
+    tab.page.focus("#lesson-next")
+    for _ in range(9):
+        tab.page.keyboard.press("Enter")
+    assert tab.page.text_content("#lesson-title").startswith("9 of 9")
+    assert tab.page.evaluate("document.activeElement.id") == "lesson-next"
+
+
+def test_no_other_button_takes_the_place_of_show_the_votes_or_of_why(tab, cluster):
+    runs(tab)
+    assert vote(cluster, "0.1") == 200
+    pointer = Pointer(tab.page).aim("#votes-show").click()
+    tab.page.wait_for_selector("#votes-again")
+    assert not pointer.is_over("button")
+    pointer.aim("#lesson-do").click()
+    tab.page.wait_for_selector("#lesson[data-phase=result]")
+    pointer.click().click()
+    assert tab.page.get_attribute("#lesson", "data-phase") == "explanation"
