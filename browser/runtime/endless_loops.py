@@ -1,6 +1,6 @@
-"""This module notices an endless loop in the code that a student has edited on the Break page.
+"""This module notices an endless loop in the code that a student has typed into a page.
 
-It counts the rounds of each loop instead of the time, so a slow device gets the same result.
+It counts the rounds of loops instead of the time, so a slow device gets the same result.
 """
 
 import sys
@@ -9,30 +9,37 @@ from collections.abc import Callable
 from types import CodeType
 from typing import Any
 
-# The allowance for one loop. Correct code needs a few thousand rounds in a simulated run.
-_ROUNDS, _ROUNDS_PER_RUN = 1_000_000, 20_000
+_MAX_ROUNDS = 1_000_000  # in one call of a function. Correct code needs a few thousand.
 
 
-def stop_endless_loops(path: str, runs: int, stop: Callable[[int | None], object]) -> None:
-    """Watch the loops of a file for the rest of this process.
+def stop_endless_loops(path: str, stop: Callable[[str], object]) -> None:
+    """Watch the loops of a file until the next call of this function.
 
     Args:
         path: The file, relative to the project's folder.
-        runs: The number of simulated runs that will follow.
-        stop: Called with the line number of a loop that has used up its allowance.
+        stop: Called with a sentence that names the loop. Later calls of that function get no more rounds.
     """
     monitoring: Any = vars(sys)["monitoring"]  # the browser's Python has it, but 3.11 does not
-    limit, rounds = _ROUNDS + runs * _ROUNDS_PER_RUN, Counter[tuple[str, int]]()
+    tool, events, rounds = monitoring.PROFILER_ID, monitoring.events, Counter[str]()
+
+    def begin(code: CodeType, _offset: int) -> object:
+        if not code.co_filename.endswith(path):
+            return monitoring.DISABLE
+        if rounds[code.co_qualname] < _MAX_ROUNDS:
+            rounds[code.co_qualname] = 0
+        return None
 
     def count(code: CodeType, _source: int, target: int) -> object:
         if not code.co_filename.endswith(path):
             return monitoring.DISABLE
-        place = code.co_qualname, target
-        rounds[place] += 1
-        if rounds[place] == limit:
-            stop(next(line for start, end, line in code.co_lines() if start <= target < end))
+        rounds[code.co_qualname] += 1
+        if rounds[code.co_qualname] >= _MAX_ROUNDS:
+            line = next(line for start, end, line in code.co_lines() if start <= target < end)
+            stop(f"The loop near line {line} does not end.")
         return None
 
-    monitoring.use_tool_id(monitoring.PROFILER_ID, __name__)
-    monitoring.register_callback(monitoring.PROFILER_ID, monitoring.events.JUMP, count)
-    monitoring.set_events(monitoring.PROFILER_ID, monitoring.events.JUMP)
+    if monitoring.get_tool(tool) is None:
+        monitoring.use_tool_id(tool, __name__)
+    monitoring.register_callback(tool, events.PY_START, begin)
+    monitoring.register_callback(tool, events.JUMP, count)
+    monitoring.set_events(tool, events.PY_START | events.JUMP)

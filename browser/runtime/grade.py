@@ -14,6 +14,7 @@ from importlib import import_module
 from io import StringIO
 from pathlib import Path
 from runpy import run_path
+from typing import Any
 
 from app.checker.verdict import Verdict
 from app.project.folders import IGNORE_CWD
@@ -182,16 +183,20 @@ def _unload_project() -> None:
 def _search(name: str, timeline: Path | None, on_run: _OnRun | None = None) -> Verdict:
     """Simulate the assignment's seeds. A violating run is shrunk and drawn only if there is a timeline."""
     assignment = load_assignment(name)
-    search = import_module("proof.simulation.in_process").search
+    simulation = import_module("proof.simulation.in_process")
+    run_in_process = simulation.run_in_process
 
-    def seeds() -> Iterator[int]:
-        for index in range(assignment.seeds):
-            if on_run:
-                on_run(index + 1, assignment.seeds)
-            yield assignment.first + index
+    def reported(
+        spec: Any,
+    ) -> object:  # also the runs that shrink a violation, so that the page sees progress
+        if on_run:
+            on_run(spec.seed - assignment.first + 1, assignment.seeds)
+        return run_in_process(spec)
 
-    verdict: Verdict = search(
-        assignment.world, seeds(), timeline or Path(os.devnull), len, shrink=timeline is not None
+    vars(simulation)["run_in_process"] = reported
+    seeds = range(assignment.first, assignment.first + assignment.seeds)
+    verdict: Verdict = simulation.search(
+        assignment.world, seeds, timeline or Path(os.devnull), len, shrink=timeline is not None
     )
     return verdict
 

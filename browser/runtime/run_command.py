@@ -51,7 +51,7 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
         _question: str | None = None  # as JSON, from the moment it is printed until the next wait
 
         def say(self, line: str, style: str = "") -> None:
-            super().say(line, style)
+            super().say(line.replace(f"add the option --seed {seed}", f"use the seed {seed} again"), style)
             for question in QUESTIONS.values():
                 if line.endswith(question["ask"]):
                     self._question = json.dumps(question)
@@ -66,7 +66,7 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
             self._question = None
             run_sync(js.outside.next())
 
-    vars(demo_run)["Story"] = Story
+    vars(demo_run).update(Story=Story, has_lab=lambda: False)  # a page cannot run the lab's commands
     sys.path.append(str(Path(script).parent))  # lets the script import modules from its own folder
     play(seed, script, *options, *(["--timeline", timeline] if timeline else []))
 

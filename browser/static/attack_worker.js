@@ -12,7 +12,7 @@
 // Python stops most endless loops itself, by counting lines. These limits are for the others, such as a loop that catches
 // every exception. They are seconds for which the student watches one request run, and allow for a slow phone.
 const LIMITS_S = { load: 120, search: 180, position: 60 };
-const TOO_LONG = "Your code did not finish, so it was stopped. Does it loop forever?";
+export const TOO_LONG = "Your code did not finish, so it was stopped. Does it loop forever?";
 
 /**
  * Calls a function when the page has been in sight for so many seconds. A browser may freeze the worker of a hidden tab,
@@ -21,7 +21,7 @@ const TOO_LONG = "Your code did not finish, so it was stopped. Does it loop fore
  * @param {() => void} onEnd
  * @returns {number} the timer, for `clearInterval`
  */
-function afterVisibleSeconds(seconds, onEnd) {
+export function afterVisibleSeconds(seconds, onEnd) {
   let left = seconds;
   return setInterval(() => {
     if (!document.hidden && --left === 0) onEnd();

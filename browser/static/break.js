@@ -82,9 +82,10 @@ function start(scenario) {
     : { act: "browser.runtime.workbench:search", given: [path, code, world, exercise?.first_seed ?? 1, Number(form.elements.seeds.value)] };
   byId("explanation").hidden = true;
   if (scenario) showOutcome();
-  else showOutcome("", "Searching for a small run that breaks the guarantee …", "This can take a few minutes. You can stop it at any time.");
+  else showOutcome("", "Searching for a small run that breaks the guarantee …", "This can take a few minutes.");
   run.start(order, {
     label: code === original ? "Original code" : code === exercise?.text ? "With the change" : "With your edits",
+    onRun: (number, total) => (byId("outcome").lastChild.textContent = `Seed ${number} of ${total}. You can stop the search at any time.`),
     onEnd({ outcome, sentence }) {
       if (outcome === "violated") {
         showOutcome("bad", "✗ The checker found a violation", sentence);

@@ -1,5 +1,6 @@
 // This module runs code for the Break and Write pages, and shows the outcome and the replay (templates/workbench.html).
 
+import { TOO_LONG, afterVisibleSeconds } from "./attack_worker.js";
 import { byId, element } from "./dom.js";
 import { Run } from "./run.js";
 
@@ -48,7 +49,7 @@ function relabel(html, label) {
   try {
     const data = JSON.parse(block.textContent ?? "");
     for (const scene of data.replay.scenes) scene.label = label;
-    block.textContent = JSON.stringify(data).replaceAll("<", "\\u003c");
+    block.textContent = JSON.stringify(data).replaceAll("Correct version", label).replaceAll("<", "\\u003c");
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof TypeError) return html;
     throw error;
@@ -61,9 +62,13 @@ function relabel(html, label) {
 export class WorkbenchRun extends Run {
   /** @type {Listeners | undefined} */
   #listeners;
+  #silenceS;
+  #watchdog = 0;
 
-  constructor() {
+  /** @param {number} [silenceS] ends a run that reports no progress for so many seconds */
+  constructor(silenceS = Infinity) {
     super();
+    this.#silenceS = silenceS;
     byId("stop").addEventListener("click", () => {
       showOutcome();
       this.#listeners?.onStop?.();
@@ -101,8 +106,19 @@ export class WorkbenchRun extends Run {
     super.draw(relabel(page, this.#listeners?.label ?? ""));
   }
 
+  /** @param {string} why */
+  end(why) {
+    clearInterval(this.#watchdog);
+    this.#watchdog = 0;
+    super.end(why);
+  }
+
   /** @param {any} news a message from the web worker */
   hear(news) {
+    if (news.text === undefined || !this.#watchdog) { // an endless loop may print
+      clearInterval(this.#watchdog);
+      this.#watchdog = afterVisibleSeconds(this.#silenceS, () => this.hear({ failed: `\n${TOO_LONG}` }));
+    }
     if (news.grading) this.#listeners?.onGrading?.(JSON.parse(news.grading));
     if (news.runs) this.#listeners?.onRun?.(news.run, news.runs);
     super.hear(news);

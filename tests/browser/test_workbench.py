@@ -42,6 +42,11 @@ def next_version(answers, write_id):
 def needs_write_back(answers, w):
     return False
 """
+ENDLESS_IN_SIMULATION = """from app.consistency.engine.versions import Version
+def next_version(answers, write_id):
+    while 3 < len(write_id) < 40: pass
+    return Version(max(answer.version.counter for answer in answers) + 1, write_id)
+"""
 RECORD_BADGES = """() => {
   window.badges = [];
   const record = () => badges.push(document.querySelector("[data-step=simulation] .badge")?.textContent);
@@ -151,7 +156,12 @@ def test_runs_that_miss_an_exercises_bug_are_not_shown_as_a_success(page, site):
 
 
 @pytest.mark.parametrize(
-    ("code", "message"), [("x = 1\nwhile True: pass", "near line 2"), ("x = 1\n\ndef f(:", "Line 3")]
+    ("code", "message"),
+    [
+        ("x = 1\nwhile True: pass", "near line 2"),
+        ("x = 1\n\ndef f(:", "Line 3"),
+        ("x = 1\nunknown", "Line 2 raised NameError"),
+    ],
 )
 def test_an_endless_loop_or_a_syntax_error_is_reported_with_its_line(code, message, page, site):
     page.goto(f"{site}/break.html?exercise=no_write_back")
@@ -159,6 +169,36 @@ def test_an_endless_loop_or_a_syntax_error_is_reported_with_its_line(code, messa
     submit(page)
     assert outcome(page) == "warn"
     assert message in page.locator("#outcome").text_content()
+
+
+def test_a_search_counts_its_seeds_and_does_not_call_the_changed_code_correct(page, site):
+    page.goto(f"{site}/break.html?exercise=commit_guesses")
+    submit(page)
+    page.locator("#outcome", has_text=re.compile(r"Seed \d+ of 60")).wait_for()
+    assert outcome(page) == "bad"
+    replay = page.frame_locator("#timeline")
+    replay.get_by_text("With the change").first.wait_for()
+    assert "Correct version" not in replay.locator("body").inner_text()
+
+
+def test_a_loop_that_is_endless_only_in_the_simulation_fails_that_step(page, site):
+    page.goto(f"{site}/homework.html?assignment=quorum")
+    replace_code(page, ENDLESS_IN_SIMULATION)
+    submit(page)
+    page.locator("[data-step=simulation] .badge.bad").wait_for()
+    assert "The loop near line 3 does not end" in page.locator("#grading").inner_text()
+
+
+def test_grading_ends_code_that_is_endless_without_a_loop(page, site):
+    page.add_init_script(
+        "const every = setInterval; window.setInterval = (act) => every(() => window.hurry && act(), 1)"
+    )
+    page.goto(f"{site}/homework.html?assignment=quorum")
+    replace_code(page, "import itertools\nall(itertools.repeat(1))")
+    submit(page)
+    page.evaluate("window.hurry = true")
+    assert outcome(page) == "warn"
+    assert "loop forever" in page.locator("#outcome").text_content()
 
 
 def test_an_invalid_field_is_unfolded(page_without_python, site):
@@ -312,6 +352,10 @@ def play(page, button):
     page.locator("#attack-game").get_by_role("button", name=button).first.click()
     page.locator("#attack .nodes.old").wait_for(state="detached")
     return page.locator("#attack-game").get_attribute("data-status")
+
+
+def test_the_score_of_a_stopped_grading_does_not_look_final(graded):
+    assert re.fullmatch(r"Stopped.* points so far", graded.locator("#score").text_content())
 
 
 def test_a_failed_function_shows_its_case(graded):
