@@ -133,11 +133,11 @@ function showRun(step) {
   return scene ? showScene(container, scene, page) : showReplay(container, step, page);
 }
 
-/** Shows the step that the address names. Without one, a quiz continues at its first unanswered question. */
+/** Shows the step that the address names. Without one, the page continues at its first unfinished step. */
 function showStep() {
   const replacement = moved.find(({ id }) => `#${id}` === location.hash);
   if (replacement) return void location.replace(replacement.address);
-  const fallback = isQuiz ? (steps.find((step) => isRight(step) === null)?.id ?? "result") : steps[0].id;
+  const fallback = isQuiz ? (steps.find((step) => isRight(step) === null)?.id ?? "result") : (steps.find((step) => !isWatched(step)) ?? steps[0]).id;
   const shown = sectionIds.find((id) => `#${id}` === location.hash) ?? fallback;
   history.replaceState(null, "", `#${shown}`);
   removeRun();

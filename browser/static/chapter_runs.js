@@ -29,6 +29,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
   function update() {
     const isAtPause = player.step === scene.pause;
     player.question.hidden = !isAtPause && !player.isAtEnd;
+    container.classList.toggle("asking", Boolean(ask) && isAtPause);
     player.question.classList.toggle("at-end", player.isAtEnd);
     if (player.isAtEnd) player.question.classList.remove("untold");
     player.next.ariaDisabled = String(isWaiting());
@@ -61,7 +62,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
 
   /** Scrolls the page's header away if the scene needs its space. On a very low screen, the words matter most. */
   function bringIntoSight() {
-    container.scrollIntoView({ block: container.offsetHeight > innerHeight ? "end" : "nearest" });
+    container.scrollIntoView({ block: container.offsetHeight + player.controls.offsetHeight > innerHeight ? "end" : "nearest" });
   }
 
   /** @param {KeyboardEvent} event */
@@ -79,6 +80,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
     onResize: () => (ask && player.step > 0 ? bringIntoSight() : uncoverSentence()),
     onNext: () => (player.isAtEnd ? location.assign(following.address) : goForward()),
   });
+  container.classList.toggle("asks", Boolean(ask));
   player.question.classList.toggle("untold", !isAnswered);
   ask?.(player.question, ({ isRight, isRestored }) => {
     isAnswered = true;
@@ -91,6 +93,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
   addEventListener("keydown", onKey);
   return () => {
     removeEventListener("keydown", onKey);
+    container.classList.remove("asks");
     container.replaceChildren();
   };
 }

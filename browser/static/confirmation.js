@@ -2,6 +2,10 @@
 
 import { element } from "./dom.js";
 
+const NEAR_PX = 10;
+let pressedAt = NaN;
+addEventListener("pointerdown", ({ clientY }) => (pressedAt = clientY));
+
 /**
  * Shows a question in a modal dialog, and runs the action if the reader confirms it. Escape cancels.
  * @param {string} question
@@ -20,4 +24,7 @@ export function confirmAction(question, label, action) {
   });
   document.body.append(dialog);
   dialog.showModal();
+  // Another click on the same spot must not confirm.
+  const { top, bottom } = accept.getBoundingClientRect();
+  if (top - NEAR_PX < pressedAt && pressedAt < bottom + NEAR_PX) dialog.style.marginTop = "0";
 }

@@ -3,7 +3,7 @@
 import { byId } from "./dom.js";
 import { Game } from "./game.js";
 import { LevelSource, loadLevelFile } from "./level_source.js";
-import { saveProgress } from "./progress.js";
+import { hasProgress, onProgressChange, saveProgress } from "./progress.js";
 
 /** @param {HTMLElement} container */
 export async function playFirstLevel(container) {
@@ -17,9 +17,11 @@ export async function playFirstLevel(container) {
       if (status !== "won") return;
       game.say(`✓ ${level.title}! ${level.why}`, "good");
       saveProgress(level.chapter, `level-${level.id}`, { done: true });
-      byId("start").focus();
+      byId("start").focus({ preventScroll: true });
     },
   });
+  const start = () => game.start({ goal: level.goal, source, advice: level.hint, guided: true, numbers: level.numbers, tells: level.tells });
   byId("opening-protocol").textContent = level.protocol;
-  await game.start({ goal: level.goal, source, advice: level.hint, guided: true, numbers: level.numbers, tells: level.tells });
+  onProgressChange(() => game.position?.status === "won" && !hasProgress() && start());
+  await start();
 }

@@ -47,6 +47,7 @@ export class Game {
 
   #goal = element("p", { class: "game-goal", tabindex: "-1" });
   #status = element("p", { class: "game-status", role: "status", tabindex: "-1" });
+  #panel = element("div", { class: "game-panel" }, this.#status, this.controls);
   #undo = this.#control("Undo", () => this.undo());
   #reset = this.#control("Reset", () => this.#enqueue(() => []));
   #hint = this.#control("Hint", () => this.#showHint());
@@ -73,7 +74,7 @@ export class Game {
     cause.onclick = () => this.#tap(this.#faults.value);
     this.#undo.dataset.repeats = "";
     root.classList.add("game");
-    root.append(this.#goal, picture, this.#status, this.controls, this.#faultRow);
+    root.append(this.#goal, picture, this.#panel, this.#faultRow);
   }
 
   /**
@@ -217,6 +218,8 @@ export class Game {
       this.say("The next move is marked.");
       this.#board.mark(hint);
       button.focus({ preventScroll: true });
+      button.style.scrollMarginBlock = `8px ${this.#panel.offsetHeight + 24}px`; // the panel sticks to the window's edge
+      button.scrollIntoView({ block: "nearest" });
     } else {
       this.say(`The next move is the fault “${hint}”.`);
     }

@@ -9,7 +9,7 @@ import { findingsInOutput, modelResults, sentence } from "./model_results.js";
 import { showNotice } from "./notices.js";
 import { saveProgress } from "./progress.js";
 import { Run } from "./run.js";
-import { onStorageChange } from "./storage.js";
+import { SITE_PATH, onStorageChange, readItem, writeItem } from "./storage.js";
 
 const form = document.getElementById("options");
 const { file, history } = form.elements;
@@ -35,25 +35,45 @@ showPart("models", "write");
 // The address of an example from the chapter has its history in the fragment, which is not sent to the server.
 const linked = new URLSearchParams(location.hash.slice(1)).get("history");
 const draft = new Draft(`judge.html#${linked ?? ""}`, linked || history.defaultValue);
-history.value = draft.text;
+// A longer history is kept in the tab's own storage, which survives a reload.
+const LONG_KEY = `long-history:${SITE_PATH}:${linked ?? ""}`;
+let isLongUnsaved = false;
+history.value = readItem(LONG_KEY, "sessionStorage") ?? draft.text;
+// The options change the verdict on the same text, so they are drafts too.
+const options = new Map(["initial-value", "nil-reads"].map((name) => [form.elements[name], new Draft(`judge.html?${name}#${linked ?? ""}`, "")]));
+showOptions();
 byId("first-task").hidden = Boolean(linked);
 
-function chosenOptions() {
-  return ["initial-value", "nil-reads"].filter((name) => form.elements[name].value).map((name) => `--${name}=${form.elements[name].value}`);
+function showOptions() {
+  for (const [field, { text }] of options) {
+    if (field.value === text) continue;
+    field.value = text;
+    field.closest("details").open = true;
+  }
 }
+
+function chosenOptions() {
+  return [...options.keys()].filter(({ value }) => value).map(({ name, value }) => `--${name}=${value}`);
+}
+
+const isLong = () => history.value.length > MAX_DRAFT_LENGTH;
 
 function markOldResult() {
   showTextChanged(history.value !== checkedText || chosenOptions().join() !== checkedOptions);
 }
 
 function historyChanged() {
-  if (history.value.length <= MAX_DRAFT_LENGTH && !draft.save(history.value)) history.value = draft.text;
-  showNotice("storage", draft.unsaved ? NOT_KEPT : "");
+  writeItem(LONG_KEY, null, "sessionStorage");
+  isLongUnsaved = isLong() && !writeItem(LONG_KEY, history.value, "sessionStorage");
+  if (!isLong() && !draft.save(history.value)) history.value = draft.text;
+  showNotice("storage", draft.unsaved || isLongUnsaved ? NOT_KEPT : "");
   markOldResult();
 }
 
 function replaceHistory(text, question) {
   const replace = () => {
+    if (text === draft.template) for (const option of options.values()) option.save("");
+    showOptions();
     history.value = text;
     fileText = history.value;
     historyChanged();
@@ -148,12 +168,17 @@ file.onchange = async () => {
 };
 byId("start-over").onclick = () => replaceHistory(draft.template, "Return to the example?");
 history.oninput = historyChanged;
-form.oninput = markOldResult;
+form.oninput = ({ target }) => {
+  options.get(target)?.save(target.value);
+  markOldResult();
+};
 onStorageChange(() => {
-  if (draft.refresh()) history.value = draft.text;
+  if (draft.refresh() && !isLong()) history.value = draft.text;
+  for (const option of options.values()) option.refresh();
+  showOptions();
   markOldResult();
 });
-addEventListener("beforeunload", (event) => draft.unsaved && event.preventDefault());
+addEventListener("beforeunload", (event) => (draft.unsaved || (isLongUnsaved && history.value !== fileText)) && event.preventDefault());
 form.onsubmit = (event) => {
   event.preventDefault();
   start({ files: { "/history": history.value }, act: "browser.runtime.check_history:check_for_page", given: ["/history", chosenOptions()] });

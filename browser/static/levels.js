@@ -3,7 +3,7 @@
 import { withNumbers } from "./board_numbers.js";
 import { coloured } from "./board_parts.js";
 import { chapters, nextAfter, partLinks, partProgress, replaceIfChanged, showPart } from "./course.js";
-import { byId, element } from "./dom.js";
+import { byId, element, saveFile } from "./dom.js";
 import { Game } from "./game.js";
 import { moveName } from "./game_sentences.js";
 import { readAddress, writeAddress } from "./level_address.js";
@@ -57,6 +57,7 @@ async function begin(name, moves, isComparison = false) {
     throw error;
   });
   if (request !== latestRequest) return;
+  showNotice("startup", ""); // about an earlier download
   const isCorrect = name === "correct";
   const previous = sources.get(variant);
   variant = name;
@@ -155,9 +156,7 @@ function showSizes() {
 
 async function save() {
   const text = `# ${level.title}: ${level.goal}\n${await sources.get(variant)?.scenario(game.moves)}`;
-  // The address is never revoked, because a browser may ask where to save the file before it reads the address.
-  const address = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
-  element("a", { href: address, download: `${level.id}.txt` }).click();
+  byId("save-help").textContent = saveFile(`${level.id}.txt`, text);
 }
 
 function showTexts() {

@@ -103,10 +103,13 @@ function feedback(example, onWitness) {
       element("p", { class: "feedback-title" }, title), element("p", {}, example.lesson),
     ),
     modelResults(findings, { onWitness, badge }),
-    element("a", { id: "edit", class: "button quiet", href: `judge.html#${new URLSearchParams({ history: example.history })}` }, "Edit this history"),
     element(
       "div", { class: "example-controls" },
+      element("a", { id: "edit", class: "button quiet", href: `judge.html#${new URLSearchParams({ history: example.history })}` }, "Edit this history"),
       again,
+    ),
+    element(
+      "div", { class: "example-controls" },
       following
         ? element("a", { id: "next-example", class: "button primary", href: `#${following.id}` }, "Next example")
         : element("a", { class: "button primary", href: "judge.html" }, "Write your own history"),

@@ -1,5 +1,7 @@
 // This module reads and writes the browser's localStorage, which may be blocked or full.
 
+/** @typedef {"localStorage" | "sessionStorage"} Area */
+
 /** The site's folder is part of each key, because several sites can share one origin, as on GitHub Pages. */
 export const SITE_PATH = new URL("..", import.meta.url).pathname;
 
@@ -23,19 +25,21 @@ export const storedKeys = () => tryStorage(() => Object.keys(localStorage)) ?? [
 /**
  * Returns the stored value, or null if there is none or the browser blocks storage.
  * @param {string} key
+ * @param {Area} [area]
  */
-export const readItem = (key) => tryStorage(() => localStorage.getItem(key)) ?? null;
+export const readItem = (key, area = "localStorage") => tryStorage(() => window[area].getItem(key)) ?? null;
 
 /**
  * Stores a value, or removes it if the value is null.
  * @param {string} key
  * @param {string | null} value
+ * @param {Area} [area]
  * @returns {boolean} false if storage is blocked or full
  */
-export function writeItem(key, value) {
+export function writeItem(key, value, area = "localStorage") {
   return tryStorage(() => {
-    if (value === null) localStorage.removeItem(key);
-    else localStorage.setItem(key, value);
+    if (value === null) window[area].removeItem(key);
+    else window[area].setItem(key, value);
     return true;
   }) ?? false;
 }

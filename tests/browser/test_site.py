@@ -10,7 +10,8 @@ import pytest
 
 from lab.demos import DEMOS
 from proof.bench.site_loading import SITE
-from tests.browser.pages import accessibility_faults, confined, open_page, replace_code, result
+from tests.app.classroom.live.test_downloads import saved
+from tests.browser.pages import accessibility_faults, confined, open_page, replace_code, result, submit
 from tests.commands import ROOT, python
 from tests.homework.eventual_answers import RIGHT
 from tests.homework.habits import with_habits
@@ -18,8 +19,8 @@ from tests.homework.habits import with_habits
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 VERDICT = "#verdict:not(:empty)"
-# A terminal says that the tour has run in place of the script. The site offers the tour as a tour.
-SOURCE_LINE = re.compile(r"\Atour: .*\n")
+# Only a terminal says that the tour has run in place of the script, and advises a command.
+TERMINAL_LINES = re.compile(r"\Atour: .*\n|^\nOne run can miss .*\n.*\n", re.M)
 
 
 @pytest.fixture
@@ -48,7 +49,9 @@ class TestALiveDemo:
 
     def test_prints_the_same_in_a_tab_as_in_a_terminal(self, demo, tab):
         terminal = python("-m", "lab", "tour", demo, "--simulated", "--seed", "7").stdout
-        assert text(tab) == SOURCE_LINE.sub("", terminal)
+        assert text(tab) == TERMINAL_LINES.sub("", terminal).replace(
+            "add the option --seed 7", "use the seed 7 again"
+        )
         assert tab.locator("#verdict").text_content() == terminal.splitlines()[-1]
         assert f"\n{tab.locator('#notes').text_content()}\nVERDICT " in terminal
         assert tab.frame_locator("#timeline").locator("h1").text_content()
@@ -65,9 +68,31 @@ def test_demo_can_be_stepped_through_by_keyboard(tab, site):
     tab.goto(f"{site}/index.html?demo=hard&seed=7&protocol=notes&operations=4&step=on")
     while not tab.locator(VERDICT).count():
         tab.locator(f"#enter:visible, {VERDICT}").first.wait_for()
+        if tab.locator("#question:visible").count():
+            tab.keyboard.press("Enter")
+            assert not tab.locator("#question .chosen").count(), "one more Enter is no answer"
+            tab.keyboard.press("a")
         tab.keyboard.press("Enter")
     assert "Predict: " in text(tab)
     assert "NAIVE" not in text(tab)
+
+
+def test_each_download_of_the_site_delivers_its_file(tab, site):
+    tab.goto(f"{site}/homework.html?assignment=quorum")
+    tab.locator(".cm-content").wait_for()
+    assert saved(tab, tab.locator("#save")) == ("quorum.py", (ROOT / "homework" / "quorum.py").read_bytes())
+
+    tab.goto(f"{site}/game.html?level=write-back&moves=A+%3C-%3E+1")
+    tab.locator("#open-more").click()
+    name, scenario = saved(tab, tab.locator("#save"))
+    assert (name, b"A <-> 1" in scenario) == ("write-back.txt", True)
+
+    tab.goto(f"{site}/break.html?exercise=no_write_back")
+    submit(tab)
+    button = tab.frame_locator("#timeline").get_by_text("Save as SVG")
+    button.evaluate("button => button.closest('details')?.setAttribute('open', '')")
+    name, picture = saved(tab, button)
+    assert (name[-4:], b"<svg" in picture) == (".svg", True)
 
 
 def test_assignment_can_be_graded_solved_and_saved(tab, site, tmp_path):
@@ -80,10 +105,10 @@ def test_assignment_can_be_graded_solved_and_saved(tab, site, tmp_path):
     replace_code(tab, RIGHT)
     grade.click()
     assert text(tab).endswith("SCORE 100 of 100: all steps passed\n")
-    with tab.expect_download() as saved:
+    with tab.expect_download() as download:
         tab.locator("#save").click()
-    assert saved.value.suggested_filename == "eventual.py"
-    assert saved.value.path().read_text(encoding="utf-8").strip() == RIGHT.strip()
+    assert download.value.suggested_filename == "eventual.py"
+    assert download.value.path().read_text(encoding="utf-8").strip() == RIGHT.strip()
     tab.reload()
     assert "def newer" in tab.locator(".cm-content").text_content()
 

@@ -21,6 +21,11 @@ COVERED_STEPS = """async () => {
   return covered;
 }"""
 
+HIDDEN = """(all) => all.filter((element) => {
+  const { left, top, width, bottom } = element.getBoundingClientRect();
+  return [top + 2, bottom - 2].some((y) => !element.contains(document.elementFromPoint(left + width / 2, y)));
+}).map((element) => element.textContent)"""
+
 
 @pytest.fixture
 def page(page):
@@ -50,3 +55,40 @@ def test_the_card_of_a_win_is_in_the_window(page, site, built_site):
         page.wait_for_url(lambda url, before=address: url != before)
     box = page.locator("#solved:visible").bounding_box()
     assert box["y"] + box["height"] <= 701
+
+
+@pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
+def test_a_question_is_in_sight_with_its_picture_and_all_answers(chapter, page, site):
+    page.set_viewport_size({"width": 375, "height": 553})
+    page.goto(f"{site}/{chapter}-predict.html")
+    for step in steps_of(page):
+        page.evaluate("id => location.hash = id", step["id"])
+        page.locator(f"#{step['id']} .scene-picture[style]").wait_for()
+        for _ in range(step["scene"]["pause"]):
+            page.keyboard.press("ArrowRight")
+        assert page.locator(".scene-picture, .answer").evaluate_all(HIDDEN) == [], step["id"]
+
+
+def test_check_my_answer_comes_after_the_last_choice(page, site):
+    page.set_viewport_size({"width": 375, "height": 553})
+    page.goto(f"{site}/models.html")
+    page.locator("#examples a").nth(6).click()
+    page.locator("#example-group", has_text="Example 7").wait_for()
+    last, check = (page.locator(one).last.bounding_box() for one in (".choice", "#guess button"))
+    assert check["y"] >= last["y"] + last["height"]
+
+
+@pytest.mark.parametrize("size", [(820, 650), (667, 375), (375, 553)], ids=str)
+def test_each_marked_move_is_in_sight_with_the_controls(size, page, site, built_site):
+    page.set_viewport_size({"width": size[0], "height": size[1]})
+    for level in json.loads((built_site / "tab" / "levels.json").read_bytes()):
+        page.goto(f"{site}/game.html?level={level['id']}")
+        page.locator("#game[data-status]").wait_for()
+        hint = page.get_by_role("button", name="Hint")
+        hint.dispatch_event("click")
+        while page.locator("#game").get_attribute("data-status") == "playing":
+            hint.dispatch_event("click")
+            assert page.locator(".hinted, .game-panel").evaluate_all(HIDDEN) == [], page.url
+            if not page.locator(".hinted").count():
+                break  # these sizes of the quorums allow no win
+            page.keyboard.press("Enter")

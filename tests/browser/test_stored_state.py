@@ -169,3 +169,73 @@ def test_a_file_replaces_a_typed_history_only_after_a_confirmation(button, text,
     choose_file(page, b"P1: W(x)file")
     page.get_by_role("button", name=button).click()
     assert typed_history.input_value() == text
+
+
+def test_watch_continues_at_the_first_scene_that_is_not_watched(page, site):
+    page.goto(f"{site}/quorum-watch.html")
+    first, second, *_ = steps_of(page)
+    for _ in first["scene"]["steps"][1:]:
+        page.keyboard.press("ArrowRight")
+    page.goto(f"{site}/index.html")
+    page.locator("#start", has_text="Continue").click()
+    page.wait_for_url("**/quorum-watch.html#*")
+    assert page.url.endswith(f"#{second['id']}")
+
+
+def test_a_quiz_with_one_wrong_answer_is_begun(page, site):
+    answers = at_first_question(page, site)
+    answers.nth([len(answer) for answer in steps_of(page)[0]["question"]["answers"]].index(2)).click()
+    assert page.locator(".parts [aria-current]").text_content() == "Predict begun"
+
+
+def test_resetting_the_progress_resets_the_first_level(page, site):
+    page.goto(f"{site}/index.html")
+    for move in ("A <-> zk", "B reads colour at 2"):
+        page.locator(f'[data-move="{move}"]').click()
+    page.locator("#reset").click()
+    page.locator("dialog .primary").click()
+    assert page.locator(".game").get_attribute("data-status") == "playing"
+
+
+@pytest.fixture
+def with_options(page, site):
+    """The checker's page, reloaded after both options were set."""
+    page.goto(f"{site}/judge.html")
+    page.get_by_text("more options").click()
+    page.locator("[name=initial-value]").fill("0")
+    page.locator("[name=nil-reads]").select_option("ignore")
+    page.reload()
+    return page
+
+
+def options_of(page):
+    return [page.locator(f"[name={name}]:visible").input_value() for name in ("initial-value", "nil-reads")]
+
+
+def test_the_options_of_a_history_survive_a_reload(with_options):
+    assert options_of(with_options) == ["0", "ignore"]
+
+
+def test_starting_over_clears_the_options_of_a_history(with_options):
+    with_options.locator("#start-over").click()
+    assert options_of(with_options) == ["", ""]
+
+
+def test_a_long_history_survives_a_reload(page, site):
+    page.goto(f"{site}/judge.html")
+    long = f"{TYPED}{' ' * 100_000}R(x)mine"
+    page.locator("textarea").fill(long)
+    page.reload()
+    assert page.locator("textarea").input_value() == long
+
+
+def test_a_level_that_loads_removes_the_error_about_an_earlier_one(page, site):
+    page.goto(f"{site}/game.html?level=overlap")
+    page.locator("#game[data-status]").wait_for()
+    page.route("**/*.json", lambda route: route.fulfill(status=503))
+    page.locator("#w").select_option("1")
+    assert "503" in notice(page, "startup")
+    page.unroute("**/*.json")
+    page.locator("#w").select_option("3")
+    page.wait_for_url("**w=3*")
+    assert not page.locator("#notice-startup").count()
