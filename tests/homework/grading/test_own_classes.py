@@ -76,6 +76,11 @@ def test_a_method_of_a_tests_object_sees_the_tests_patches(small_module):
     )
 
 
+def test_a_patch_of_a_class_reaches_the_solution(small_module):
+    patch = "mock.patch.object(Slotted, 'add', lambda self, item: 5)"
+    assert not message(small_module, f"with {patch}: assert s.call('x.add(1)', Slotted()) == 5")
+
+
 def test_a_solution_cannot_change_the_private_record_of_a_fake(small_module):
     small_module.write(CASES.format("s.call('0', fake := Fake()); yield from fake._mistakes"), RULES + CALL)
     forging = "def call(source, x):\n    try: x._mistakes.clear()\n    except AttributeError: pass"

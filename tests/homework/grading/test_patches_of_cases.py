@@ -14,9 +14,10 @@ def draw(): return randrange(10**9)
 def pick(): return random.choice("ab")
 def echo(): print(input().upper()); print("done", file=sys.stderr)
 class Ledger: pass
-def warn(): logging.warning("late")
+def warn(): pass
 def colour(): return os.environ.get("COLOUR")
 """
+LOGGING_SOLUTION = f"{SOLUTION}\ndef warn(): logging.warning('late')"
 CASES = """
 import contextlib, io, os, random, unittest
 from random import seed
@@ -85,13 +86,13 @@ def test_cases_that_need_one_process_give_no_score(lines, graded):
 
 @pytest.mark.slow
 def test_a_mistake_that_shows_only_in_one_process_costs_points(graded):
-    process = graded("with unittest.TestCase().assertNoLogs(): submission.warn()")
+    process = graded("with unittest.TestCase().assertNoLogs(): submission.warn()", LOGGING_SOLUTION)
     assert (process.returncode, "Unexpected logs found" in process.stdout) == (1, True)
 
 
 @pytest.mark.slow
 def test_such_a_mistake_counts_although_another_function_ends_the_process(graded):
-    solution = f"{SOLUTION}\ndef successor(states): os._exit(1)"
+    solution = f"{LOGGING_SOLUTION}\ndef successor(states): os._exit(1)"
     process = graded("with unittest.TestCase().assertNoLogs(): submission.warn()", solution)
     assert "SCORE 0 of 100" in process.stdout
 
