@@ -26,7 +26,7 @@ def check_files(name: str, workdir: Path) -> bool:
     starter, assignment, cases = starter_file(name), load_assignment(name), f"{name}_cases.py"
     protocol = path_in_copy(workdir, starter.parent, assignment.ours)
     source = protocol.read_bytes() if protocol.is_file() else b""
-    defined = re.findall(r"^(?:def|class) (\w+)", source.decode("utf-8-sig", "replace"), re.M)
+    defined = re.findall(r"^(?:def|class) (\w+)", source.decode(errors="replace"), re.M)
     if unknown := {*assignment.names} - {*defined}:
         cause = f"{cases}: {assignment.ours} does not exist or does not define {min(unknown)}"
         raise ModuleError(cause, "Correct the names in ASSIGNMENT")

@@ -8,6 +8,7 @@ from homework.grading.grader import InChildProcesses, run_cases
 from homework.grading.isolated_run import PARTS
 from proof.mutants import copy_source_tree
 
+# <!-- created: small_rules.py -->
 FUNCTIONS = "def double(x): return 2 * x\ndef quadruple(x): return double(double(x))\n"
 STARTER = "def double(x): raise NotImplementedError\ndef quadruple(x): raise NotImplementedError\n"
 CASES = """
