@@ -13,11 +13,12 @@ from homework.grading.submission.reference import has_adapters
 from lab.course_modules import path_in_copy
 
 
-def check_files(name: str, workdir: Path) -> bool:
+def check_files(name: str, graded: Path, workdir: Path) -> bool:
     """Check that a module's parts fit, and return whether it has a reference that the test cases can call.
 
     Args:
         name: The name of the assignment.
+        graded: The submission. If it is the starter file, its parameters are the student's choice.
         workdir: A copy of the project.
 
     Raises:
@@ -37,10 +38,14 @@ def check_files(name: str, workdir: Path) -> bool:
         raise ModuleError(cause, f'Write demo="{name}" in ASSIGNMENT') from None
     if twins := twin_exceptions(starter.read_bytes(), source, assignment.names):
         raise ModuleError(
-            f"{starter.name} and {protocol.name} both define the class {twins[0]}, so an except for one of "
-            "them would miss the other",
+            f"{starter.name} defines a second class {twins[0]} beside that of {protocol.name}, so an except "
+            "for one of them would miss the other",
             "Import the class from the protocol's file, instead of defining it again",
         )
+    is_comparable = graded != starter.resolve() and not has_adapters(name)
+    if is_comparable and (swapped := swapped_parameters(starter.read_bytes(), source, assignment.names)):
+        cause = f"{starter.name}: {swapped[0]} has its parameters in another order than in {protocol.name}"
+        raise ModuleError(cause, "Use the same order in both files")
     asked = function_names(name)
     missing = {*asked} - {*reference_functions(name)} if has_adapters(name) else set()
     if missing and len(assignment.names) > 1:
@@ -52,22 +57,42 @@ def check_files(name: str, workdir: Path) -> bool:
 
 
 def twin_exceptions(starter: bytes, protocol: bytes, assigned: Collection[str]) -> list[str]:
-    """Return the classes that both files define, if their exceptions pass between the two.
+    """Return the protocol's classes that the starter file defines again, if their exceptions must match.
 
     Args:
         starter: The source of the starter file.
         protocol: The source of the protocol's file.
         assigned: The names that a submission replaces in the protocol.
     """
-    try:
-        ours, theirs = ast.parse(protocol), ast.parse(starter)
-    except (SyntaxError, ValueError):  # the starter file may be a student's draft
-        return []
+    ours, theirs = _parsed(protocol), _parsed(starter)
     uses = [node.type for node in ast.walk(ours) if isinstance(node, ast.ExceptHandler)]
     if len(assigned) > 1:  # the protocol's function then replaces a wrong one, and raises to the others
         uses += [node.exc for node in ast.walk(ours) if isinstance(node, ast.Raise)]
     used = {node.id for use in uses if use for node in ast.walk(use) if isinstance(node, ast.Name)}
-    return sorted(_classes(ours) & _classes(theirs) & used - {*assigned})
+    imported = {one.name for node in ours.body if isinstance(node, ast.ImportFrom) for one in node.names}
+    return sorted((_classes(ours) | imported) & _classes(theirs) & used - {*assigned})
+
+
+def swapped_parameters(starter: bytes, protocol: bytes, assigned: Collection[str]) -> list[str]:
+    """Return the assigned functions whose parameters the starter file reorders, if their order matters."""
+    ours, theirs = (
+        {
+            node.name: [one.arg for one in node.args.args]
+            for node in _parsed(source).body
+            if isinstance(node, ast.FunctionDef)
+        }
+        for source in (protocol, starter)
+    )
+    calls = [node for node in ast.walk(_parsed(protocol)) if isinstance(node, ast.Call) and node.args]
+    by_position = {ast.unparse(call.func) for call in calls} & {*assigned} & {*ours} & {*theirs}
+    return sorted(one for one in by_position if ours[one] != theirs[one] and {*ours[one]} == {*theirs[one]})
+
+
+def _parsed(source: bytes) -> ast.Module:
+    try:
+        return ast.parse(source)
+    except (SyntaxError, ValueError):  # the starter file may be a student's draft
+        return ast.Module([], [])
 
 
 def _classes(module: ast.Module) -> set[str]:

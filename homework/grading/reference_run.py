@@ -8,6 +8,7 @@ import ast
 import copy
 import os
 import sys
+from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import FunctionType
@@ -20,7 +21,7 @@ from homework.grading.result import FunctionResult
 from homework.grading.submission import delegates, load_assignment, reference_functions
 from homework.grading.submission.loader import compiled
 from homework.grading.submission.reference import protocol_of
-from homework.grading.trial import REFERENCE_FILE
+from homework.grading.trial import REFERENCE_FILE, Trial
 from lab.course_modules import companion_modules
 
 _SOLUTION = "from homework.grading.reference_run import become_reference\nbecome_reference(globals(), *{!a})"
@@ -67,7 +68,24 @@ def _failure(name: str, judge: case_runner.Judge, starter: bytes) -> tuple[Funct
         judged = next((row for row in judge(file) if not row.passed), None)
         delegates.clear()
         together = next((row for row in case_runner.check_functions(name, file) if not row.passed), None)
+        if not (judged or together):
+            _require_calls(name, file)
     return (together, False) if together else (judged, True) if judged else None
+
+
+def _require_calls(name: str, file: Path) -> None:
+    """Refuse a test function that would pass although its assigned function is not written."""
+    for function, cases in case_runner.paired_cases(name).items():
+        if len(load_assignment(name).names) > 1 and function in reference_functions(name):
+            trial, has_finished = Trial(name, file), False
+            with suppress(Exception):  # a class is replaced by a function, which a test may notice
+                has_finished = not list(cases(trial.begin([function], None)))
+            is_called, _ = trial.end()
+            if has_finished and not is_called:
+                raise ModuleError(
+                    f"{name}_cases.py: the test function that is paired with {function} never calls it",
+                    "List FUNCTIONS in the order of ASSIGNMENT, and let each test function call its function",
+                )
 
 
 def _require_pass(name: str, judge: case_runner.Judge) -> None:
@@ -78,8 +96,12 @@ def _require_pass(name: str, judge: case_runner.Judge) -> None:
         return
     row, needs_one_process = alone if failure[0].status == "not loaded" else failure
     where = " only if it runs in another process" * needs_one_process
+    details = {"input": row.input, "expected": row.expected, "got": row.got}
+    message = "; ".join(
+        [row.message.rstrip("."), *(f"{key}: {text}" for key, text in details.items() if text)]
+    )
     raise ModuleError(
-        f"{name}_cases.py: the reference solution's {row.name} fails a test case{where} ({row.message})",
+        f"{name}_cases.py: the reference solution's {row.name} fails a test case{where} ({message})",
         "Change that test case as docs/teaching/course-modules.md says"
         if needs_one_process
         else "Correct that test case or the reference solution",

@@ -34,7 +34,15 @@ FAULTS = {
     "name": ({"cases": "ASSIGNMENT = assigned('double, triple')"}, "does not define triple"),
     "demo": ({"cases": "ASSIGNMENT = assigned('double, quadruple', 'smal')"}, "no demo 'smal'"),
     "adapters": ({"adapters": ""}, "no REFERENCE for double"),
-    "twins": ({"starter": FULL, "rules": f"{FULL}def add(): raise Full"}, "both define the class Full"),
+    "twins": ({"starter": FULL, "rules": f"{FULL}def add(): raise Full"}, "a second class Full"),
+    "order": (
+        {"cases": "FUNCTIONS = (lambda s: _quadruple(s), lambda s: _double(s))"},
+        "paired with quadruple never calls it",
+    ),
+    "parameters": (
+        {"starter": "def double(by, x): pass", "rules": "def double(x, by=2): return by * x"},
+        "double has its parameters in another order",
+    ),
 }
 
 
@@ -56,7 +64,7 @@ VALID = {
     },
     "a broken draft": {"starter": "def double("},
     "a patched helper": {
-        "cases": first_test("s.double = lambda x: 7", "if s.quadruple(1) != 7: yield 'no'"),
+        "cases": first_test("s.double(1); s.double = lambda x: 7", "if s.quadruple(1) != 7: yield 'no'"),
     },
 }
 

@@ -18,8 +18,17 @@ CATCHES = f"{CLASS}try: pass\nexcept (KeyError, Full): pass"
         (CLASS, CATCHES, ["add", "Full"], []),
         ("from guest_list import Full", CATCHES, ["add"], []),
         ("def add(", CATCHES, ["add"], []),
+        (CLASS, CATCHES.replace(CLASS, "from model import Full\n"), ["add"], ["Full"]),
     ],
-    ids=["caught", "raised to another function", "never passed", "assigned", "imported", "a draft"],
+    ids=[
+        "caught",
+        "raised to another function",
+        "never passed",
+        "assigned",
+        "imported",
+        "a draft",
+        "third file",
+    ],
 )
 def test_a_class_is_a_twin_only_if_its_exceptions_pass_between_the_files(starter, protocol, assigned, twins):
     assert twin_exceptions(starter.encode(), protocol.encode(), assigned) == twins
