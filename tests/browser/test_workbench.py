@@ -177,7 +177,7 @@ def test_a_search_counts_its_seeds_and_does_not_call_the_changed_code_correct(pa
     page.locator("#outcome", has_text=re.compile(r"Seed \d+ of 60")).wait_for()
     assert outcome(page) == "bad"
     replay = page.frame_locator("#timeline")
-    replay.get_by_text("With the change").first.wait_for()
+    replay.get_by_text("Act 2: With the change").wait_for(state="attached")
     assert "Correct version" not in replay.locator("body").inner_text()
 
 
