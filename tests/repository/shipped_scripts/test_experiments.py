@@ -143,6 +143,13 @@ EXPERIMENTS = {
     "the cost of W=4": (HARD, "= 5, 3, 3", "= 5, 4, 2", 0, "2 of 5 replicas die.\n.*refused"),
     "the last reply": (HARD, NEWEST, "newest = copies[-1]", 1, "VERDICT violated: a read returned"),
     "the middle reply": (HARD, NEWEST, "newest = copies[1]", 1, "VERDICT violated: a read returned"),
+    "the middle counter": (
+        HARD,
+        "max(copy.version for copy in copies)",
+        "copies[1].version",
+        1,
+        "was committed",
+    ),
     "one ACK too few": (HARD, ", W, OutcomeUnknown", ", W - 1, OutcomeUnknown", 1, "pink was committed with"),
     "one ACK": (HARD, ", W, OutcomeUnknown", ", 1, OutcomeUnknown", 1, "pink was committed with"),
     "dead replicas reply": (HARD, "if not self.is_alive(i):", "if False:", 1, "pink was committed with"),
