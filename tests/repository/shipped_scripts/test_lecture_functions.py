@@ -127,6 +127,27 @@ for code in ({IMPORTS!r}, "use('a')", "print(use('b'))"):
     while thread.ident in sys._current_frames():  # the test's time limit bounds this
         time.sleep(0.05)
 """
+EXIT_DURING_A_JOB = """
+import os, threading
+from kazoo.client import KazooClient
+import demo_medium_primary_backup as script
+
+is_saving = threading.Event()
+save = script.save
+script.save = lambda *arguments: (is_saving.set(), script.eventlet.sleep(0.3), save(*arguments))
+zk = KazooClient(script.ZK_HOSTS.split("/course")[0])
+zk.start()
+zk.ensure_path("/course/group/lecture/jobs")
+zk.ChildrenWatch("/course/group/lecture/jobs", script.backup_replication_listener)
+zk.create("/course/group/lecture/jobs/a", b"order")
+is_saving.wait()
+"""
+
+
+def test_a_program_can_exit_while_its_listener_works(run):
+    process = run("-c", EXIT_DURING_A_JOB)
+
+    assert (process.returncode, process.stderr) == (0, "")
 
 
 def test_ctrl_c_interrupts_the_caller_and_the_next_call_works(run):

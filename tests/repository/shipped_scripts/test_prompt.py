@@ -125,6 +125,24 @@ def test_an_object_without_recorded_sizes_is_refused_once_they_are_known(zk, mon
         hard.quorum_read("x")
 
 
+def test_a_refused_first_write_does_not_fix_the_sizes(zookeeper, monkeypatch):
+    hard.set_alive([1, 2])
+    with pytest.raises(hard.NoQuorum):
+        hard.quorum_write("red", "x")
+    set_sizes(monkeypatch, 5, 2, 2)
+
+    hard.quorum_write("blue", "x")
+
+    assert hard.quorum_read("x") == b"blue"
+
+
+@pytest.mark.parametrize("name", ["user:1", "my object", "Größe"])
+def test_an_object_may_have_any_name_of_a_znode(zookeeper, name):
+    hard.quorum_write("red", name)
+
+    assert hard.quorum_read(name) == b"red"
+
+
 def test_impossible_sizes_are_refused_with_the_reason(zookeeper, monkeypatch):
     set_sizes(monkeypatch, 5, 6, 3)
 
@@ -222,6 +240,17 @@ def test_the_listener_does_not_replicate_an_aborted_job(zk, capsys):
     notify(zk)
 
     assert capsys.readouterr().out == ""
+
+
+def test_the_listener_says_that_it_waits_for_a_killed_backup(zookeeper, zk, capsys):
+    add_job(zk, "a")
+    killed = zookeeper.client()
+    killed.Lock("/lecture/lock").acquire()
+    zookeeper.cut(killed)
+
+    notify(zk)
+
+    assert "waits for another backup" in capsys.readouterr().out
 
 
 def test_the_listener_waits_for_no_outcome(zk):
