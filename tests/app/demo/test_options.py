@@ -96,8 +96,19 @@ def test_weak_quorums_show_a_stale_read_and_then_run_the_workload(n, w, r, simul
     assert [title.partition(":")[0] for title in played.titles[1:]] == ["Weak quorums", "Workload"]
     said = " ".join(" ".join(played.acts[1]).split())
     assert re.findall(r"\) (blue|green)", said) == ["blue"] * w + ["green"] * (n - w)
-    assert "and returns green" in said
+    assert "The read returns green" in said
     assert re.search(r'violated: client-1 read "green" .* write of "blue" had completed', said)
+
+
+def test_the_naive_version_with_weak_quorums_names_the_act_that_it_skips(simulate):
+    played = simulate("hard", "--weak", "--w", "2", "--protocol", "naive", "--operations", "4")
+    assert "leave out --protocol" in played.stdout
+
+
+def test_a_weak_workload_without_a_violation_recommends_no_simulation(simulate):
+    played = simulate("hard", "--weak", "--w", "2", "--acts", "3", "--operations", "2", "--faults", "none")
+    assert played.held()
+    assert "--workload quorum" not in played.stdout
 
 
 def test_a_weak_tour_is_not_called_correct_and_asks_about_no_other_sizes(simulate, tmp_path):

@@ -266,7 +266,8 @@ def test_a_demo_in_a_pod_prints_the_command_that_fetches_its_file(option, run, t
     assert command == ["kubectl", "cp", "-n", "class", f"zk-app-1:{file}", "./my run"]
 
 
-def test_a_write_that_returns_false_is_a_mistake_of_the_demo(run):
-    played = run("write(key, 1); stage.write('ada', key, 2, lambda: False); read(key, 1)")
+@pytest.mark.parametrize("false", ["False", "__import__('numpy').False_"])
+def test_a_write_that_returns_false_is_a_mistake_of_the_demo(false, run):
+    played = run(f"write(key, 1); stage.write('ada', key, 2, lambda: {false}); read(key, 1)")
     assert played.status not in (HELD, VIOLATED)
     assert "the write returned False" in played.stdout + played.stderr

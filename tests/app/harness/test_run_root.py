@@ -57,8 +57,10 @@ def test_a_root_that_cannot_be_removed_causes_only_warnings(place, protect, monk
     [
         ("mine", [], True),
         ("mine", [b""], True),
-        ("mine-20270105", [], True),
-        ("mine-20270105", [b"data"], True),
+        ("mine-00000001", [], True),
+        ("mine-00000001", [b"data"], True),
+        ("hard-20270105", [], True),
+        ("mine-05012027", [b""], True),
         ("hard-0123abcd", [], False),
         ("cache-0123abcd", [b""], False),
     ],

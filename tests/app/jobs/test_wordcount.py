@@ -282,3 +282,8 @@ def test_the_kind_of_apostrophe_is_ignored_at_every_place(apostrophe, tmp_path):
 
 def test_a_backtick_is_an_apostrophe_only_between_letters():
     assert words("can`t `code` 用`make`做") == ["can't", "code", "用", "make", "做"]
+
+
+@pytest.mark.parametrize("word", ["thọ`s", "ג`ירפה", "don′t"])
+def test_a_backtick_or_a_prime_is_an_apostrophe_in_any_alphabet(word):
+    assert words(word) == [word.replace("`", "'").replace("′", "'")]
