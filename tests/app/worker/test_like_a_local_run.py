@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.app.jobs.job_table import ANSWER, REFUSED, RIGHT, STATEFUL, TEXT, local_output
+from tests.app.jobs.job_table import ANSWER, CHUNK_SIZE, REFUSED, RIGHT, STATEFUL, TEXT, local_output
 from tests.app.worker.forked_workers import ForkedCommand
 from tests.client import TRIES
 
@@ -38,5 +38,7 @@ def test_a_job_passes_locally_only_if_it_is_right_on_the_workers(workers, tmp_pa
         reported = str(output_or_error(workers, row))
         for sentence in (str(errors[row]), *getattr(errors[row], "__notes__", ())):
             assert sentence in reported, row.name
-    for row in STATEFUL.values():  # it may be right by luck, if one process gets all calls
+    workers.configure(CHUNK_SIZE // 2)  # with more tasks than workers, some process runs two of them
+    stateful = [row for title, row in STATEFUL.items() if title != "right only once"]  # that needs a retry
+    for row in stateful:  # it may be right by luck, if one process gets all calls
         assert any(output_or_error(workers, row) != ANSWER for _ in range(TRIES)), row.name
