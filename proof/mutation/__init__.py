@@ -39,7 +39,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         metavar="FOLDER",
         help="save the histories of the unchanged code and of the mutants in FOLDER",
     )
-    add("--into", type=Path, metavar="PAGE", help="also update the tables in PAGE, such as proof/mutation.md")
+    add("--into", type=Path, metavar="PAGE", help="also update the table in PAGE, such as proof/mutation.md")
 
 
 def run(options: argparse.Namespace) -> str:
@@ -52,18 +52,17 @@ def run(options: argparse.Namespace) -> str:
     """
     from app.errors import BadSettingError
     from proof.mutants import catalogue
-    from proof.mutation.runner import run_mutants, select_mutants, update_tables, verdict
+    from proof.mutation.runner import run_mutants, select_mutants, update_page, verdict
 
     worlds = {mutant.world for mutant in catalogue()}
     if options.into and not (options.into.is_file() and {*(options.only or worlds)} <= worlds):
         raise BadSettingError(
-            "--into needs an existing page and complete tables: give --only workload names, not mutants"
+            "--into needs an existing page and whole workloads: give --only workload names, not mutants"
         )
     results = run_mutants(select_mutants(options.only), options.seconds, options.first, options.export)
     if options.into:
-        page = options.into.read_text(encoding="utf-8")
-        options.into.write_text(update_tables(page, results, options.seconds), encoding="utf-8")
-        print(f"mutants: updated the tables in {options.into}", file=sys.stderr)
+        update_page(options.into, results)
+        print(f"mutants: updated the table in {options.into}", file=sys.stderr)
     overall = verdict(results)
     print(f"VERDICT {overall.outcome}: {overall.sentence}")
     return overall.outcome

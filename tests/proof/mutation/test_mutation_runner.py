@@ -50,17 +50,32 @@ def test_the_verdict_holds_only_if_all_mutants_and_no_control_are_caught(tried):
     assert any(f"quorum/{trial.mutant.name} {trial.ending}" in verdict.sentence for trial in tried)
 
 
-def test_only_the_matching_tables_of_the_page_are_replaced():
-    other = "<!-- table: pair -->\nkept\n<!-- end of table -->\n"
-    page = f"before\n<!-- table: quorum -->\nold\n<!-- end of table -->\n{other}after\n"
-    once = trials.update_tables(page, [HELD, KILLED], 60)
-    assert once.startswith("before\n<!-- table: quorum -->\n")
-    assert once.endswith(f"<!-- end of table -->\n{other}after\n")
-    link = "[adopts_anything](../proof/mutants/x.patch)"
-    assert f"| Nothing goes back. | {link} | 3 | 600 | 2.5 | linearizable |" in once
-    assert "held (40 seeds, 8000 operations, 60 s)" in once
-    assert "old" not in once
-    assert trials.update_tables(once, [HELD, KILLED], 60) == once
+@pytest.fixture
+def page(tmp_path, monkeypatch):
+    """An empty results page, in the place where `make simulate` looks for the results."""
+    monkeypatch.setattr(trials, "TOP", tmp_path)
+    (page := tmp_path / "proof" / "mutation.md").parent.mkdir()
+    page.write_text("before\n<!-- table -->\nold\n<!-- end of table -->\nafter\n", encoding="utf-8")
+    return page
+
+
+def test_only_the_measured_workloads_row_is_replaced(page):
+    pair = [replace(result, mutant=replace(result.mutant, world="pair")) for result in (HELD, KILLED)]
+    trials.update_page(page, [*pair, HELD, KILLED])
+    trials.update_page(page, [HELD, replace(KILLED, seeds=1200)])
+    lines = page.read_text(encoding="utf-8").splitlines()
+    assert lines[:2] + lines[4:] == [
+        *("before", "<!-- table -->"),
+        "| `pair` | held | 1 of 1 | 3 | 3 |",
+        "| `quorum` | held | 1 of 1 | 1,200 | 1,200 |",
+        *("<!-- end of table -->", "after"),
+    ]
+
+
+def test_unexpected_results_are_stored_as_such(page):
+    trials.update_page(page, [replace(HELD, ending="crashed"), replace(KILLED, ending="survived")])
+    assert "| `quorum` | crashed | 0 of 1 | - | - |" in page.read_text(encoding="utf-8")
+    assert trials.detection_summary({"quorum": 1000}).endswith("quorum 0 of 1")
 
 
 def test_mutants_are_chosen_by_name_or_world_with_their_controls():
@@ -95,7 +110,15 @@ def test_the_summary_needs_no_results_page(monkeypatch, tmp_path):
     assert "quorum" not in trials.detection_summary({"quorum": 1000})
 
 
-def test_the_results_page_has_the_current_description_of_each_mutant():
-    page = (TOP / "proof" / "mutation.md").read_text(encoding="utf-8")
+def test_the_stored_results_have_each_mutant():
+    stored = json.loads((TOP / "proof" / "mutation.json").read_text(encoding="utf-8"))
     built_in = [mutant for mutant in catalogue() if mutant.world in WORKLOADS]
-    assert [mutant.name for mutant in built_in if f"| {mutant.sentence} | [{mutant.name}]" not in page] == []
+    assert [mutant.name for mutant in built_in if mutant.name not in stored[mutant.world]["seeds"]] == []
+
+
+def test_the_results_page_matches_the_stored_results(page):
+    for file in (page, page.with_suffix(".json")):
+        file.write_bytes((TOP / "proof" / file.name).read_bytes())
+    before = page.read_text(encoding="utf-8")
+    trials.update_page(page, [])
+    assert page.read_text(encoding="utf-8") == before
