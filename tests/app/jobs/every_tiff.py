@@ -22,7 +22,6 @@ from tests.app.jobs.reference import equalized, equalized_colour
 
 HEIGHT, WIDTH = 19, 21  # no multiple of a strip or a tile
 
-OUTPUTS = {1: "grey", 2: "grey and alpha", 3: "RGB", 4: "RGB and alpha"}  # by samples a pixel
 
 # Name -> PhotometricInterpretation, samples a pixel, ExtraSamples.
 COLOURS = {
@@ -189,11 +188,9 @@ class TiffOutcome(NamedTuple):
 
     Attributes:
         said: "exact", "refused", "called damaged" or "wrong".
-        becomes: the output's kind, if there is one.
     """
 
     said: str
-    becomes: str = ""
 
 
 def outcome_of(kind, content, folder):
@@ -209,8 +206,7 @@ def outcome_of(kind, content, folder):
         return TiffOutcome("refused" if "is not supported" in str(error) else "called damaged")
     expected = expected_output(kind, content)
     exact = output.dtype == expected.dtype and np.array_equal(output, expected)
-    becomes = f"{OUTPUTS[output.shape[2]]}, {8 * output.itemsize} bits"
-    return TiffOutcome("exact" if exact else "wrong", becomes)
+    return TiffOutcome("exact" if exact else "wrong")
 
 
 def outcomes_of(kinds):

@@ -1,7 +1,6 @@
 """These tests check that pixels are interpreted by a file's tags and segments, whichever program wrote it."""
 
 import io
-import re
 import struct
 import zlib
 from itertools import islice
@@ -58,28 +57,34 @@ def test_no_kind_of_tiff_comes_out_wrong_or_is_called_damaged():
     assert {outcome.said for outcome in found.values()} == {"exact", "refused"}
 
 
+ALWAYS_REFUSED = {
+    *("CIELAB", "ICCLAB", "CMYK and alpha", "colour filter array", "linear raw"),
+    *("RGB and another sample", "RGB, alpha and another sample", "grey and another sample"),
+    *("grey and premultiplied alpha", "grey, white is 0, and alpha"),
+    *("6 bits", "10 bits", "32 bits", "signed, 8 bits", "signed, 16 bits", "signed, 32 bits"),
+    *("float, 16 bits", "float, 32 bits", "float, 64 bits", "complex, 64 bits"),
+    *("JPEG 2000", "JPEG XL", "LERC", "WebP", "big-endian BigTIFF", "floating-point predictor"),
+}
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_pictures_page_matches_the_result_for_every_kind():
-    """Of the kinds with a feature that the page lists as always refused, only one in 17 is tried."""
-    page = pictures.PAGE.read_text(encoding="utf-8")
-    always = page.partition("<!-- refused -->")[2].partition("<!-- end -->")[0].replace("\n  ", " ")
-    never = set(re.split("; |: |\n", always))
-    every = enumerate(every_kind())
-    found = outcomes_of(kind for at, kind in every if at % 17 == 0 or never.isdisjoint(vars(kind).values()))
-
-    outcomes = [outcome.said for outcome in found.values()]
-    assert set(outcomes) == {"exact", "refused"}
-    assert outcomes.count("exact") == 1986
-    tables = pictures.tiff_tables(found)
-    assert pictures.regenerated(page, tables) == page, "out of date: run `python -m docs.generate.pictures`"
+def test_every_supported_kind_of_tiff_comes_out_exact():
+    """Of the kinds with a feature that is always refused, only one in 17 is tried."""
+    found = outcomes_of(
+        kind
+        for at, kind in enumerate(every_kind())
+        if at % 17 == 0 or ALWAYS_REFUSED.isdisjoint(vars(kind).values())
+    )
+    assert {outcome.said for outcome in found.values()} == {"exact", "refused"}
+    exact = [kind for kind, outcome in found.items() if outcome.said == "exact"]
+    assert len(exact) == 1986
+    assert all(ALWAYS_REFUSED.isdisjoint(vars(kind).values()) for kind in exact)
 
 
 def test_pictures_page_lists_the_metadata_that_is_kept():
     page = pictures.PAGE.read_text(encoding="utf-8")
-    assert pictures.regenerated(page, pictures.metadata_table()) == page, (
-        "out of date: run `python -m docs.generate.pictures`"
-    )
+    assert pictures.regenerated(page) == page, "out of date: run `python -m docs.generate.pictures`"
 
 
 @pytest.mark.parametrize("order", "<>")
