@@ -16,7 +16,8 @@ from tests.k8s.conftest import RUNNING
 from tests.k8s.fake_tool import CONTAINERD_ENGINE, FLAGS, understood
 from tests.k8s.manifests import K8S, built, containers, key, labels_of_pods, of_kind, workloads
 
-PAGES = ("README.md", "docs/guides/kubernetes.md")
+GUIDES = ("docs/guides/kubernetes.md", "docs/guides/other-clusters.md")
+PAGES = ("README.md", *GUIDES)
 # As the course's notes print them, with any pod in the place of <pod>.
 NOTES = """\
 eval $(minikube docker-env)
@@ -51,7 +52,7 @@ def pasted(page):
     return "".join(blocks).splitlines()
 
 
-COMMANDS = sorted({*CLUSTER, *lines_of("docs/guides/kubernetes.md")})  # includes Windows commands
+COMMANDS = sorted(set(CLUSTER).union(*map(lines_of, GUIDES)))  # includes Windows commands
 
 
 def test_readme_has_the_course_commands_in_order():
@@ -125,7 +126,7 @@ def test_the_course_commands_start_no_worker_on_containerd(course_on_containerd)
     assert re.search("(?s)experimental.*404 page not found.*timed out", course_on_containerd.stderr)
 
 
-@pytest.mark.parametrize("file", ["README.md", "homework/instructor/handout_texts.py"])
+@pytest.mark.parametrize("file", ["docs/guides/kubernetes.md", "homework/instructor/handout_texts.py"])
 def test_the_remedy_for_the_failed_build_starts_the_workers(file, course_on_containerd, tools):
     text = (ROOT / file).read_text(encoding="utf-8")
     symptom, target = re.search(r'`docker build` fails with "(.+?)", run\s`make (\w+)`', text).groups()
