@@ -139,7 +139,7 @@ function showStep() {
   if (replacement) return void location.replace(replacement.address);
   const fallback = isQuiz ? (steps.find((step) => isRight(step) === null)?.id ?? "result") : (steps.find((step) => !isWatched(step)) ?? steps[0]).id;
   const shown = sectionIds.find((id) => `#${id}` === location.hash) ?? fallback;
-  history.replaceState(null, "", `#${shown}`);
+  history.replaceState(history.state, "", `#${shown}`);
   removeRun();
   onPage = { id: shown, answer: readAnswer(answerId({ id: shown })) };
   for (const id of sectionIds) {

@@ -26,7 +26,12 @@ import { ScenePlayer } from "./scene.js";
 export function showScene(container, scene, { isAnswered, ask, onEnd, following }) {
   const isWaiting = () => player.step === scene.pause && !isAnswered;
 
+  // The browser's history keeps the step over a reload, and over a visit to another page.
+  const last = (isAnswered ? null : scene.pause) ?? scene.steps.length - 1;
+  const start = Math.min(history.state?.step ?? (isAnswered ? (scene.pause ?? 0) : 0), last);
+
   function update() {
+    if (history.state?.step !== player.step) history.replaceState({ step: player.step }, "");
     const isAtPause = player.step === scene.pause;
     player.question.hidden = !isAtPause && !player.isAtEnd;
     container.classList.toggle("asking", Boolean(ask) && isAtPause);
@@ -54,9 +59,11 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
     else uncoverSentence();
   }
 
-  /** On a low screen, the bar of buttons sticks to the window's edge and would cover the sentence. */
+  /** On a low screen, the bar of buttons sticks to the window's edge and would cover the sentence, or the picture beside it. */
   function uncoverSentence() {
-    const covered = player.sentences[player.step].getBoundingClientRect().bottom - (innerHeight - player.controls.offsetHeight);
+    const [sentence, picture] = [player.sentences[player.step], player.picture].map((part) => part.getBoundingClientRect());
+    const edge = innerHeight - player.controls.offsetHeight;
+    const covered = Math.max(sentence.bottom - edge, Math.min(picture.top, picture.bottom - (ask ? edge : innerHeight)));
     if (covered > 0) scrollBy(0, covered);
   }
 
@@ -89,7 +96,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
     player.announcement.textContent = isRight ? "Right." : "Not right.";
     bringIntoSight();
   });
-  player.go(isAnswered ? (scene.pause ?? 0) : 0);
+  player.go(start);
   addEventListener("keydown", onKey);
   return () => {
     removeEventListener("keydown", onKey);

@@ -17,11 +17,14 @@ export async function playFirstLevel(container) {
       if (status !== "won") return;
       game.say(`✓ ${level.title}! ${level.why}`, "good");
       saveProgress(level.chapter, `level-${level.id}`, { done: true });
-      byId("start").focus({ preventScroll: true });
+      const start = byId("start");
+      start.focus({ preventScroll: true });
+      const fitsWithBoard = start.getBoundingClientRect().bottom - container.getBoundingClientRect().top < innerHeight;
+      if (fitsWithBoard) start.scrollIntoView({ block: "nearest" });
     },
   });
-  const start = () => game.start({ goal: level.goal, source, advice: level.hint, guided: true, numbers: level.numbers, tells: level.tells });
+  const begin = () => game.start({ goal: level.goal, source, advice: level.hint, guided: true, numbers: level.numbers, tells: level.tells });
   byId("opening-protocol").textContent = level.protocol;
-  onProgressChange(() => game.position?.status === "won" && !hasProgress() && start());
-  await start();
+  onProgressChange(() => game.position?.status === "won" && !hasProgress() && begin());
+  await begin();
 }

@@ -4,6 +4,7 @@ import pytest
 
 from tests.browser.pages import block_python, open_context
 from tests.browser.test_course import steps_of
+from tests.browser.test_small_screens import HIDDEN
 from tests.browser.test_stored_state import at_first_question
 from tests.pointer import Pointer
 
@@ -159,14 +160,15 @@ def test_a_message_that_appears_is_in_its_place_at_once(page, site):
     assert len(set(places)) == 1
 
 
-def test_the_first_win_on_a_phone_moves_nothing_under_the_finger(phone, site):
+def test_the_first_win_on_a_phone_shows_the_clients_and_puts_no_button_under_the_finger(phone, site):
     phone.set_viewport_size({"width": 375, "height": 553})
     phone.goto(f"{site}/index.html")
     finger = Pointer(phone, touch=True)
     for move in ("A <-> zk", "B reads colour at 2"):
         finger.aim(f'[data-move="{move}"]').click()
     phone.locator(".game[data-status=won]").wait_for()
-    assert (phone.evaluate("scrollY"), finger.is_over("button, a")) == (0, False)
+    assert not finger.is_over("button, a")
+    assert phone.locator(".client, #start").evaluate_all(HIDDEN) == []
 
 
 def test_a_dialog_does_not_confirm_where_it_was_opened(page, site):

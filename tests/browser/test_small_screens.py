@@ -58,8 +58,9 @@ def test_the_card_of_a_win_is_in_the_window(page, site, built_site):
 
 
 @pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
-def test_a_question_is_in_sight_with_its_picture_and_all_answers(chapter, page, site):
-    page.set_viewport_size({"width": 375, "height": 553})
+@pytest.mark.parametrize("size", [(375, 553), (667, 375)], ids=str)
+def test_a_question_is_in_sight_with_its_picture_and_all_answers(chapter, size, page, site):
+    page.set_viewport_size({"width": size[0], "height": size[1]})
     page.goto(f"{site}/{chapter}-predict.html")
     for step in steps_of(page):
         page.evaluate("id => location.hash = id", step["id"])

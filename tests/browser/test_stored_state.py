@@ -182,6 +182,14 @@ def test_watch_continues_at_the_first_scene_that_is_not_watched(page, site):
     assert page.url.endswith(f"#{second['id']}")
 
 
+def test_a_scene_keeps_its_step_over_a_reload(page, site):
+    page.goto(f"{site}/quorum-watch.html")
+    for _ in range(2):
+        page.keyboard.press("ArrowRight")
+    page.reload()
+    assert page.locator(".scene").get_attribute("data-step") == "2"
+
+
 def test_a_quiz_with_one_wrong_answer_is_begun(page, site):
     answers = at_first_question(page, site)
     answers.nth([len(answer) for answer in steps_of(page)[0]["question"]["answers"]].index(2)).click()
