@@ -23,7 +23,7 @@ from browser.build.course_files import (
 from browser.build.locations import OWN_PAGES, SOURCE
 from browser.build.published import lessons
 from browser.build.quoted_code import script_of
-from proof.mutants import EXERCISES
+from lab.exercise_patches import EXERCISES
 
 RECORDED_PARTS = ("watch", "predict")
 _LONGEST_TITLE = 40

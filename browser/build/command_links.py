@@ -6,7 +6,7 @@ from urllib.parse import urlencode
 
 from browser.build.published import assignments, scripts as all_demos
 from lab.demos import DEMOS
-from proof.mutants import EXERCISES
+from lab.exercise_patches import EXERCISES
 
 _PROGRAMS = ("make", "python", "python3", ".venv/bin/python")
 # The demo options that the page supports. The others need files, a terminal or live workers.

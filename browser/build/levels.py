@@ -12,12 +12,13 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from app.project.folders import TOP
 from app.project.toml_files import TomlError
 from browser.build.cache_reuse import cached
 from browser.build.chapters import chapters
 from browser.build.course_files import LEVELS_FILE, Entry, listed_levels
 from browser.build.level_graphs import explore, packed
-from browser.build.locations import BUILD, CACHE, TOP
+from browser.build.locations import BUILD, CACHE
 from browser.build.output_folder import BuildError
 from browser.build.quoted_code import quotation
 from lab.scenarios import Level, ScenarioError

@@ -1,6 +1,6 @@
 """This module names the folders that the site's build reads and writes."""
 
-from app.project.folders import TOP as TOP
+from app.project.folders import TOP
 
 SOURCE = TOP / "browser" / "static"
 TEMPLATES = TOP / "browser" / "templates"

@@ -7,9 +7,9 @@ from pydantic import model_validator
 
 from app.checker.history import HistoryError
 from app.checker.textbook_notation import read_textbook_notation
+from app.project.folders import TOP
 from app.project.toml_files import Table, TomlError, read_toml
 from browser.build.levels import winning_histories
-from browser.build.locations import TOP
 from browser.build.output_folder import BuildError
 from browser.runtime.textbook_report import textbook_report
 

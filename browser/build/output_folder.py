@@ -9,7 +9,7 @@ from pathlib import Path
 
 from app.errors import BadSettingError
 from app.project.toml_files import TomlError
-from proof.mutants import PatchError
+from lab.patched_copies import PatchError
 
 MINIMUM_NODE = 18  # "engines" in the package.json of both Pyodide and esbuild
 

@@ -8,8 +8,8 @@ from urllib.parse import urlsplit
 
 from markdown_it import MarkdownIt
 
+from app.project.folders import TOP
 from app.project.text_files import read_text
-from browser.build.locations import TOP
 
 _COMMAND = re.compile(r"(?:^ {4}|`|: )(?:make [a-z]|python3? |\.venv/)")
 _SENTENCE_END = re.compile(r"(?<=[.!?])\s+(?=[A-Z`])")

@@ -6,9 +6,9 @@ from functools import cache
 from pathlib import Path
 from urllib.parse import quote
 
+from app.project.folders import TOP
 from app.project.text_files import read_source
 from browser.build.course_files import LEVELS_FILE, Code, Entry, listed_levels
-from browser.build.locations import TOP
 from browser.build.python_packs import is_copy_of_assignment
 from lab.course_modules import DEMOS
 from lab.project_files import project_files

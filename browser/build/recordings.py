@@ -8,13 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from app.project.folders import FOR_EXERCISES
+from app.project.folders import FOR_EXERCISES, TOP
 from app.trace.format import Trace
 from app.trace.reader import load_trace
-from browser.build.locations import TOP
 from browser.build.output_folder import BuildError
 from lab.course_modules import TOURS, scripts
-from proof.mutants import apply, copy_source_tree
+from lab.patched_copies import apply, copy_source_tree
 
 _SEED = 7  # the default of the page that runs a demo, so that a student can repeat the recorded run
 _TIMEOUT_S = 600

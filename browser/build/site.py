@@ -15,11 +15,12 @@ from concurrent.futures import ThreadPoolExecutor
 from importlib import metadata
 from pathlib import Path
 
+from app.project.folders import TOP
 from browser.build import links, published
 from browser.build.cache_reuse import cached
 from browser.build.documentation import write_docs
 from browser.build.levels import write_levels
-from browser.build.locations import BUILD, CACHE, SHIMS, TOP
+from browser.build.locations import BUILD, CACHE, SHIMS
 from browser.build.offline import write_manifest
 from browser.build.output_folder import BuildError, check_node, replacing, try_build
 from browser.build.pages import write_assets, write_data, write_html

@@ -10,15 +10,17 @@ from typing import Any
 from pydantic import field_validator
 
 from app.project import folders
+from app.project.folders import EXAMPLES, TOP
 from app.project.text_files import read_source, read_text
 from app.project.toml_files import Table, TomlError, read_toml
 from browser.build import published
-from browser.build.locations import COURSE, TOP
+from browser.build.locations import COURSE
 from browser.build.prose import from_docs, task_of
 from homework.grading.isolated_run import load_assignment, starter_file
-from lab.course_modules import EXAMPLES
+from lab.exercise_patches import EXERCISES
+from lab.patched_copies import apply, copy_source_tree
 from lab.scenarios import protocol_files
-from proof.mutants import EXERCISES, Mutant, apply, catalogue, copy_source_tree
+from proof.mutants import Mutant, catalogue
 
 _CONTEXT_LINES = 3
 

@@ -17,7 +17,7 @@ from runpy import run_path
 from typing import Any
 
 from app.checker.verdict import Verdict
-from app.project.folders import IGNORE_CWD
+from app.project.folders import EXAMPLES, IGNORE_CWD, TOP
 from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.console import LABELS, report
 from homework.grading.grader import FunctionRuns, portability_warnings, results_after_each_step
@@ -31,8 +31,6 @@ from homework.grading.isolated_run import (
 from homework.grading.result import FunctionResult, Result, StepName
 from homework.grading.rubric import Run
 from homework.grading.submission.streams import own_streams
-from lab.course_modules import EXAMPLES
-from proof.mutants import TOP
 
 _OnRun = Callable[[int, int], object]
 _REAL_DATETIME = datetime.datetime

@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import sync_playwright
 
-from lab.course_modules import TOP
+from app.project.folders import TOP
 from proof.chromium import REMEDY, find_chromium, launch
 
 FOLDER = TOP / "docs" / "diagrams"

@@ -22,11 +22,11 @@ from docker.errors import APIError, ImageNotFound
 from docker.models.containers import Container
 from docker.types import LogConfig, Mount
 
+from app.project.folders import TOP
 from app.project.shell import quoted
 from homework.instructor.batch_grading import grader_arguments
 from homework.instructor.grading_limits import MAX_OUTPUT_BYTES, MEMORY_LIMIT_BYTES, TIME_LIMIT_S
 from homework.instructor.submissions import Task
-from lab.course_modules import TOP
 from lab.real_servers.docker_backend import (
     RUN_LABEL,
     connect,

@@ -21,8 +21,8 @@ import time
 from pathlib import Path
 from statistics import mean, median
 
+from app.project.folders import TOP
 from lab.console import print_to_stderr
-from lab.course_modules import TOP
 from lab.real_servers import java_install
 from proof.bench.cluster import has_proc
 from proof.bench.command_timing import run_command

@@ -22,8 +22,8 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from app.project.folders import TOP
 from app.viewer.__main__ import main as write_page
-from lab.course_modules import TOP
 from proof.chromium import find_chromium, launch
 
 if TYPE_CHECKING:

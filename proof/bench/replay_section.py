@@ -4,8 +4,8 @@ import json
 import subprocess
 import sys
 
+from app.project.folders import TOP
 from lab.console import print_to_stderr
-from lab.course_modules import TOP
 from proof.bench import replay_cost
 from proof.bench.sampling import Effort, Measured, ReplayCost
 

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from statistics import median
 
-from lab.course_modules import TOP
+from app.project.folders import TOP
 from lab.scenarios import Game
 from proof.bench.sampling import Effort, Measured, ScenarioCost
 

@@ -4,7 +4,8 @@ import os
 import sys
 from statistics import median
 
-from lab.course_modules import DEMOS, TOP
+from app.project.folders import TOP
+from lab.course_modules import DEMOS
 from proof.bench.command_timing import run_command
 from proof.bench.sampling import Effort, Measured, ScriptCost
 

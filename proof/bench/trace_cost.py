@@ -20,8 +20,9 @@ from pathlib import Path
 from subprocess import DEVNULL
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
+from app.project.folders import TOP
 from app.project.subprocesses import Child, running
-from lab.course_modules import TOP, TOURS
+from lab.course_modules import TOURS
 from proof.bench.paired_ratio import paired_ratio
 from proof.bench.sampling import TRACE_OFF_TARGET, TRACE_ON_TARGET, Effort, Measured, TraceCost, median_ms
 

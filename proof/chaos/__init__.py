@@ -1,13 +1,12 @@
 """This package implements ``make chaos``, a randomized fault-injection test on real processes.
 
 Five workers and three ZooKeeper servers run under load while a seeded nemesis injects faults. Afterwards
-the histories, results and leftovers are checked.
+proof/audit.py checks the histories, results and leftovers.
 
 environment      the workers and their links, the servers, a disk that can be filled, and the search for leaks
 chaos_worker     the ordinary worker, with the additional jobs in chaos_jobs
 workloads        uploads with known results, configuration changes, a primary-backup group
 fault_injection  the two sets of faults
-audit            the final checks, which do not change anything
 runner           one run, its report, and the files that are saved after a violation
 labels           the texts that the report shows for faults and guarantees
 """

@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from app.command_hints import command_hint
-from app.project.folders import TOP as TOP
+from app.project.folders import TOP
 from lab.interrupts import Interrupts
 from lab.kubernetes.deploy import PROVISIONER_FOLDER, build, image_ids
 from lab.kubernetes.kubectl import (

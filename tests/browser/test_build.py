@@ -12,7 +12,7 @@ import pytest
 
 from browser.build import output_folder, python_packs, site
 from browser.build.cache_reuse import cached
-from proof.mutants import copy_source_tree
+from lab.patched_copies import copy_source_tree
 from tests.commands import ROOT
 
 LINK = re.compile(r'<(?:a|img|link|script)\b[^>]*? (?:href|src)="([^"]*)"')

@@ -6,7 +6,7 @@ import pytest
 
 from browser.build import chapters, course_files, preview
 from browser.build.output_folder import try_build
-from proof import mutants
+from lab.patched_copies import apply
 
 
 @pytest.fixture
@@ -50,7 +50,7 @@ def test_an_outdated_patch_gets_one_line_with_its_remedy(tmp_path):
     (tmp_path / "module.py").write_text("VALUE = 1\n")
     patch = tmp_path / "mine.patch"
     patch.write_text("--- a/module.py\n+++ b/module.py\n@@ -1 +1 @@\n-EARLIER = 1\n+VALUE = 2\n")
-    (line,) = try_build(lambda: mutants.apply(patch, tmp_path)).splitlines()
+    (line,) = try_build(lambda: apply(patch, tmp_path)).splitlines()
     assert f"make the same change in the lines of {patch}" in line
 
 

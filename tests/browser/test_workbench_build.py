@@ -9,7 +9,8 @@ from app.project.toml_files import TomlError
 from browser.build import workbench
 from browser.build.locations import COURSE
 from browser.build.prose import from_docs, task_of
-from proof.mutants import EXERCISES, copy_source_tree
+from lab.exercise_patches import EXERCISES
+from lab.patched_copies import copy_source_tree
 
 
 def html_of(docstring):

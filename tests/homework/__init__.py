@@ -1,8 +1,8 @@
 """This package tests the homework with correct solutions and typical wrong ones."""
 
+from app.project.folders import TOP
 from homework.grading.case_runner import check_functions
 from homework.grading.grader import run_cases
-from proof.mutants import TOP
 from tests.homework import (
     causal_answers,
     eventual_answers,

@@ -19,7 +19,7 @@ from app.checker.verdict import Verdict, violated
 from app.consistency.eventual import INITIAL, Copy, publish
 from app.harness.operation_recording import recorded_write
 from app.zookeeper import client as zk, paths
-from proof.chaos.audit import check_histories
+from proof.audit import check_histories
 from proof.polling import until
 from proof.simulation.harness import RunResult, RunSpec, SimulationHarness
 from proof.simulation.workloads import eventual_checker
@@ -139,7 +139,7 @@ def _verdicts(run_state: EventualRun, history: History, problems: list[str]) -> 
         ("values served by replicas", violated(f"{name} lost its value and had nothing to serve"))
         for name in run_state.emptied
     )
-    # The last two checks of the chaos audit: no replica goes back to an older value, and all replicas
+    # The last two checks of proof/audit.py: no replica goes back to an older value, and all replicas
     # converge without losing a change.
     kept = eventual_checker.with_lost_writes_unknown(history, run_state.log)
     yield from list(check_histories(History(), History(), kept))[-2:]

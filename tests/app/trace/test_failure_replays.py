@@ -8,7 +8,7 @@ import pytest
 
 from app.checker.verdict import Verdict
 from app.trace.reader import read_trace
-from proof.mutants import apply, copy_source_tree
+from lab.patched_copies import apply, copy_source_tree
 from proof.simulation.harness import RunResult, RunSpec
 from proof.simulation.replay import with_plain_values
 from proof.simulation.report import replay_command

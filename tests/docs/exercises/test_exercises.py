@@ -8,9 +8,8 @@ import subprocess
 import pytest
 
 from app.trace.reader import load_trace
+from lab.patched_copies import PatchError, apply, copy_source_tree
 from lab.scenarios import Scenario, transcript
-from proof import mutants
-from proof.mutants import PatchError, apply
 from tests.commands import python
 from tests.conftest import ROOT
 from tests.docs.pages import prose
@@ -43,7 +42,7 @@ def last_line(output):
 
 def copy_of_the_tree(to):
     """Copy the source that the demos and the scenarios need, and return the destination."""
-    mutants.copy_source_tree(to, ("app", "lab", "docs/exercises"))
+    copy_source_tree(to, ("app", "lab", "docs/exercises"))
     for script in ROOT.glob("demo_*.py"):
         shutil.copy(script, to)
     return to
@@ -122,7 +121,7 @@ def test_small_quorums_are_refused_before_anything_is_done(tree):
 def test_each_patch_can_be_applied_and_reverted(command, tmp_path):
     if not shutil.which(command.split()[0]):
         pytest.skip(f"`{command}` is not installed")
-    mutants.copy_source_tree(tmp_path, ("app/consistency",))
+    copy_source_tree(tmp_path, ("app/consistency",))
     before = {path: path.read_bytes() for path in tmp_path.rglob("*.py")}
     for name in PATCHES:
         for reverse in ([], ["-R"]):

@@ -6,7 +6,7 @@ from pathlib import Path
 from homework import grading
 from homework.grading.grader import InChildProcesses, run_cases
 from homework.grading.isolated_run import PARTS
-from proof.mutants import copy_source_tree
+from lab.patched_copies import copy_source_tree
 
 # <!-- created: small_rules.py -->
 FUNCTIONS = "def double(x): return 2 * x\ndef quadruple(x): return double(double(x))\n"

@@ -3,7 +3,7 @@
 import pytest
 
 from app.project.folders import FOR_GRADING
-from proof.mutants import copy_source_tree
+from lab.patched_copies import copy_source_tree
 from tests.commands import python, surroundings
 from tests.homework.instructor.test_module_handout import SOLUTION
 

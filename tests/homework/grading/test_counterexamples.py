@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from proof.mutants import copy_source_tree
+from lab.patched_copies import copy_source_tree
 from tests.commands import python
 from tests.homework import eventual_answers
 

@@ -22,7 +22,7 @@ from homework.grading.isolated_run import (
     run_simulation,
 )
 from homework.instructor.gradescope import reports
-from proof.mutants import copy_source_tree
+from lab.patched_copies import copy_source_tree
 from tests.commands import python
 from tests.homework import eventual_answers, handed_in
 from tests.homework.habits import REPORT, STREAMS, with_habits

@@ -17,10 +17,10 @@ from homework.grading.isolated_run import PARTS, copy_with_submission
 from homework.instructor import collect, containers, grade_export
 from homework.instructor.batch_grading import Outcome, progress_line
 from homework.instructor.submissions import Task
+from lab import course_modules
+from lab.patched_copies import copy_source_tree
 from lab.real_servers.docker_backend import connect
 from lab.real_servers.ensemble import UnavailableError
-from proof import mutants
-from proof.mutants import copy_source_tree
 from tests.conftest import ROOT
 from tests.homework import handed_in, quorum_answers
 from tests.homework.habits import with_habits
@@ -253,7 +253,7 @@ def test_a_read_only_installation_gives_copies_that_can_be_written(tmp_path, mon
     shared, answer = copy_source_tree(tmp_path / "shared", PARTS), handed_in(RIGHT, tmp_path)
     for entry in (answer, *shared.rglob("*")):
         entry.chmod(0o555)
-    monkeypatch.setattr(mutants, "TOP", shared)
+    monkeypatch.setattr(course_modules, "TOP", shared)
     copy_with_submission("eventual", answer, tmp_path / "copy")
     assert all(entry.stat().st_mode & 0o200 for entry in (tmp_path / "copy").rglob("*"))
 

@@ -6,8 +6,8 @@ import signal
 
 import pytest
 
+from app.project.folders import EXAMPLES
 from lab import __main__ as command_line, demos as playing
-from lab.course_modules import EXAMPLES
 from lab.interrupts import Interrupts
 from lab.real_servers import backends
 from lab.real_servers.ensemble import UnavailableError

@@ -16,7 +16,7 @@ from app.checker.history import History, Operation
 from app.checker.verdict import Verdict
 from app.errors import Refused
 from app.harness.server_control import ServerControlError
-from proof.chaos import audit
+from proof import audit
 from proof.chaos.fault_injection import inject_faults
 from proof.chaos.runner import ChaosReport, as_json, report_lines, save_evidence
 from proof.chaos.workloads import UploadWorkload, picture, text

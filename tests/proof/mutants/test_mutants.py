@@ -8,7 +8,10 @@ from collections import Counter
 
 import pytest
 
-from proof.mutants import EXERCISES, TOP, apply, catalogue, copy_source_tree
+from app.project.folders import TOP
+from lab.exercise_patches import EXERCISES
+from lab.patched_copies import apply, copy_source_tree
+from proof.mutants import catalogue
 from proof.simulation import COURSE_WORKLOADS, WORKLOADS
 from tests.commands import ended, python
 from tests.prerequisites import require_program

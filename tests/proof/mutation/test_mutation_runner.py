@@ -7,7 +7,9 @@ from dataclasses import replace
 import pytest
 
 from app.errors import BadSettingError
-from proof.mutants import TOP, Mutant, apply, catalogue
+from app.project.folders import TOP
+from lab.patched_copies import apply
+from proof.mutants import Mutant, catalogue
 from proof.mutation import runner as trials
 from proof.mutation.runner import CONTROL, MutantResult, parse_result
 from proof.simulation.workloads import WORKLOADS

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
-from proof.mutants import TOP, apply
+from app.project.folders import TOP
+from lab.patched_copies import apply
 from tests.proof.simulation.playing import copy_of_the_code
 
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 from contextlib import contextmanager
 
-from proof.mutants import TOP
+from app.project.folders import TOP
 from tests.commands import python
 
 

@@ -11,7 +11,7 @@ from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import KEEP_LAST, Ack, Digest, Outcome
 from app.mapreduce.records import EndedJob, Manifest, Result
 from app.zookeeper import paths
-from proof.chaos.audit import is_intact
+from proof.audit import is_intact
 from proof.simulation.workloads import pair_workload, primary_backup_checker as pair_audit
 from proof.simulation.workloads.eventual_checker import ConfigLog, ConfigWrite, RequestedWrites, check_updates
 from proof.simulation.workloads.worker_checker import WorkerLogChecker, check_responses, leftovers

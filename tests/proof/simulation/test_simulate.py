@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from app.os_support import REPRODUCIBLE_ENVIRONMENT
+from lab.patched_copies import copy_source_tree
 from proof import mutants
 from proof.mutation.runner import run_mutant
 from proof.simulation.workloads import WORKLOADS
@@ -26,7 +27,7 @@ def simulate(tree, *options):
 def broken_project(tmp_path_factory):
     """Return a copy of the project in which a read uses a plain get."""
     require_program("git")
-    tree = mutants.copy_source_tree(tmp_path_factory.mktemp("broken"), ("app", "lab", "proof"))
+    tree = copy_source_tree(tmp_path_factory.mktemp("broken"), ("app", "lab", "proof"))
     subprocess.run(["git", "apply", ROOT / "docs/exercises/plain_get.patch"], cwd=tree, check=True)
     return tree
 

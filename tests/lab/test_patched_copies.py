@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from proof import mutants
-from proof.mutants import PatchError, apply, copy_source_tree
+from lab import patched_copies
+from lab.patched_copies import PatchError, apply, copy_source_tree
 from tests.commands import python
 
 
@@ -38,7 +38,7 @@ def copy_of_module(tmp_path, monkeypatch):
         source.write_text("VALUE = 1\n")
         os.utime(source, (time.time() - age_s,) * 2)
         py_compile.compile(source, invalidation_mode=mode)
-        monkeypatch.setattr(mutants, "files", lambda _: {"module.py": source})
+        monkeypatch.setattr(patched_copies, "files", lambda _: {"module.py": source})
         return copy_source_tree(tmp_path / "copy", [])
 
     return copy

@@ -1,4 +1,4 @@
-"""This module checks the observations of a chaos run against the guarantees. It does not change anything.
+"""This module checks the observations of a chaos run or a simulated run against the guarantees.
 
 Each check names the guarantee that it covers, and each violation names the upload, task or operation at
 fault. An outcome that remains unknown is not a violation.
