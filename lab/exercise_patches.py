@@ -1,5 +1,10 @@
 """This module lists the patches that break a guarantee in an exercise."""
 
+from pathlib import Path
+
+from lab.course_modules import scripts
+from lab.patched_copies import read_patch
+
 # The workload and the broken guarantee of each patch in docs/exercises. Those patches have no comment,
 # because students should find the guarantee themselves.
 EXERCISES = {
@@ -22,3 +27,15 @@ EXERCISES = {
         "Only the last worker that claimed a task can store the task's result.",
     ),
 }
+
+
+def module_patches(module: str) -> dict[str, Path]:
+    """Return the patches MODULE_NAME.patch next to a course module's demo, sorted by NAME."""
+    found = scripts()[module].parent.glob(f"{module}_*.patch")
+    return dict(sorted((patch.stem.removeprefix(f"{module}_"), patch) for patch in found))
+
+
+def broken_guarantee(patch: Path) -> str:
+    """Return the comment of a patch, which states the guarantee that the patch breaks."""
+    lines = read_patch(patch).splitlines()
+    return " ".join(line.removeprefix("#").strip() for line in lines if line.startswith("#"))

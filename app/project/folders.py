@@ -8,6 +8,8 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 EXAMPLES = TOP / "docs" / "examples"
 EXERCISES = TOP / "docs" / "exercises"
+# The folder, in the current directory, for the history and the timeline of a simulated run with a violation.
+SIMULATION_RESULTS = "simulate-results"
 
 # With this environment variable, no course module is taken from the current directory. The grader sets the
 # variable, because a submission may write any file there.

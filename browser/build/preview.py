@@ -8,6 +8,7 @@ built in any case, except for the docs. Publish only what ``make site`` has buil
 import sys
 
 from app.command_hints import Parser
+from app.exit_statuses import USAGE
 from browser.build.documentation import write_docs
 from browser.build.levels import write_levels
 from browser.build.offline import write_manifest
@@ -47,7 +48,7 @@ def main(arguments: list[str]) -> int:
     if (problem := try_build(lambda: _rebuild(parts))) is None:
         return 0
     print(f"{parser.prog}: {problem}", file=sys.stderr)
-    return 2
+    return USAGE
 
 
 if __name__ == "__main__":

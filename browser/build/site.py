@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from importlib import metadata
 from pathlib import Path
 
+from app.exit_statuses import USAGE
 from app.project.folders import TOP
 from browser.build import links, published
 from browser.build.cache_reuse import cached
@@ -138,7 +139,7 @@ def main() -> int:
         print(f"The site is built. Run `{serve}`, and open http://localhost:8000/")
         return 0
     print(f"make site: {problem}. The folder {INTO.name} was not changed.", file=sys.stderr)
-    return 2
+    return USAGE
 
 
 if __name__ == "__main__":

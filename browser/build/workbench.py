@@ -17,10 +17,9 @@ from browser.build import published
 from browser.build.locations import COURSE
 from browser.build.prose import from_docs, task_of
 from homework.grading.isolated_run import load_assignment, starter_file
-from lab.exercise_patches import EXERCISES
+from lab.exercise_patches import EXERCISES, broken_guarantee, module_patches
 from lab.patched_copies import apply, copy_source_tree
 from lab.scenarios import protocol_files
-from proof.mutants import Mutant, catalogue
 
 _CONTEXT_LINES = 3
 
@@ -168,19 +167,19 @@ def _documented_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
 def _module_exercises() -> Iterator[tuple[Path, str, dict[str, Any]]]:
     """Yield the same for the patches of the course modules. A patch's comment names the rule it breaks."""
     for module in published.scripts():
-        mutants = [mutant for mutant in catalogue() if mutant.patch.match(f"{module}_*.patch")]
-        mutants = [mutant for mutant in mutants if mutant.world == module]
-        for mutant in mutants:
+        patches = module_patches(module)
+        rules = {name: broken_guarantee(patch) for name, patch in patches.items()}
+        for name, patch in patches.items():
             texts = {
-                "title": f"{module}: {mutant.name}".replace("_", " ").capitalize(),
+                "title": f"{module}: {name}".replace("_", " ").capitalize(),
                 "introduction": from_docs(
                     "This change looks harmless, but it breaks a rule of the protocol."
                 ),
-                "explanation": from_docs(_why_it_breaks(mutant.patch)),
-                "question": _which_rule(mutant, mutants),
+                "explanation": from_docs(_why_it_breaks(patch)),
+                "question": _which_rule(rules[name], set(rules.values())),
                 "scenario": None,
             }
-            yield mutant.patch, module, texts
+            yield patch, module, texts
 
 
 def _why_it_breaks(patch: Path) -> str:
@@ -189,16 +188,16 @@ def _why_it_breaks(patch: Path) -> str:
     return "\n".join(line for line in preamble.splitlines() if not line.startswith("#")).strip()
 
 
-def _which_rule(broken: Mutant, mutants: list[Mutant]) -> dict[str, Any] | None:
+def _which_rule(broken: str, rules: set[str]) -> dict[str, Any] | None:
     """Return a question that offers the rules of a module's patches, or None if there is no choice."""
-    others = sorted({mutant.sentence for mutant in mutants} - {broken.sentence, ""})[:3]
-    if not broken.sentence or not others:
+    others = sorted(rules - {broken, ""})[:3]
+    if not broken or not others:
         return None
     wrong = [[rule, "Another exercise of this chapter removes that rule."] for rule in others]
     return {
         "ask": "Which rule does this change remove?",
-        "answers": sorted([[broken.sentence], *wrong]),
-        "why": f"The original code keeps this rule: {broken.sentence}",
+        "answers": sorted([[broken], *wrong]),
+        "why": f"The original code keeps this rule: {broken}",
     }
 
 

@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import sync_playwright
 
+from app.exit_statuses import USAGE
 from app.project.folders import TOP
 from proof.chromium import REMEDY, find_chromium, launch
 
@@ -27,7 +28,7 @@ def main() -> int:
     """Write the diagrams, and return the exit status."""
     if (program := find_chromium()) is None:
         print(f"diagrams: {REMEDY}", file=sys.stderr)
-        return 2
+        return USAGE
     with (
         TemporaryDirectory() as folder,
         sync_playwright() as playwright,

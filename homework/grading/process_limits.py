@@ -43,10 +43,10 @@ def isolate_process(seconds: float) -> TextIO:
     Returns:
         A stream to the original stdout, for the results.
     """
+    restart_cpu_limit(seconds)
     if IS_POSIX:
         import resource
 
-        signal.setitimer(signal.ITIMER_PROF, seconds)  # SIGPROF
         for limit, most in ((resource.RLIMIT_AS, 4 << 30), (resource.RLIMIT_FSIZE, 1 << 26)):
             with suppress(ValueError):  # a Mac may refuse, or there is a lower one already
                 resource.setrlimit(limit, (most, most))

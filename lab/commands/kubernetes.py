@@ -4,6 +4,7 @@ import argparse
 import os
 from collections.abc import Sequence
 
+from app.exit_statuses import UNREACHABLE
 from lab.check import explain_failure
 from lab.commands.shared import Action, parser_for, supervise
 from lab.commands.web_ui_options import add_web_ui_options
@@ -12,7 +13,6 @@ from lab.interrupts import Interrupts
 from lab.kubernetes.deploy import deploy, undeploy
 from lab.kubernetes.kubectl import ClusterError, context_of
 from lab.kubernetes.port_forward import page
-from lab.real_servers.backends import UNREACHABLE
 
 
 def deploy_main(argv: Sequence[str], program: str) -> int:

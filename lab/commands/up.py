@@ -5,6 +5,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
+from app.exit_statuses import UNREACHABLE
 from app.os_support import restart_reproducibly
 from lab import up as cluster
 from lab.commands.shared import parser_for, supervise
@@ -13,7 +14,6 @@ from lab.console import print_to_stderr
 from lab.course_modules import lessons
 from lab.interrupts import Interrupts
 from lab.real_servers.backends import (
-    UNREACHABLE,
     add_options,
     controlled_ensemble,
     enter_if_available,

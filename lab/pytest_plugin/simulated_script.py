@@ -14,13 +14,11 @@ from typing import Any, NoReturn
 import eventlet
 from eventlet import tpool
 
+from app.exit_statuses import IN_DOUBT, INTERRUPTED, USAGE
 from lab.pytest_plugin.own_modules import hide_project
 from lab.simulated import clock
 from lab.simulated.__main__ import begin
 
-_USAGE = 2
-_IN_DOUBT = 4
-_INTERRUPTED = 130
 _LIMIT_S = 3600  # heartbeats go on for ever, so only a limit ends a script that hangs
 _SHUTDOWN_S = 60  # of simulated time
 
@@ -33,7 +31,7 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
     from lab.pytest_plugin.runner.blocking_calls import BlockingCalls
     from lab.pytest_plugin.runner.green_threads import join_threads
 
-    def stop(message: str, status: int = _USAGE) -> NoReturn:
+    def stop(message: str, status: int = USAGE) -> NoReturn:
         sys.stdout.flush()
         print(f"{script}: {message}", file=sys.stderr, flush=True)
         os._exit(status)  # the script could catch an exception
@@ -43,7 +41,7 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
     Redirection(anywhere, blocking, on_error=lambda _: None)  # kazoo's logger prints a listener's error
     with clock.acting(None):
         endless = "stopped after an hour of simulated time: a program that never ends needs real servers"
-        clock.after(_LIMIT_S, stop, endless, _IN_DOUBT)
+        clock.after(_LIMIT_S, stop, endless, IN_DOUBT)
     sys.argv = [script, *arguments]
     sys.path.insert(0, str(Path(script).resolve().parent))
     hide_project()
@@ -53,7 +51,7 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
         status = _run(script)
         join_threads()
     except KeyboardInterrupt:
-        return _INTERRUPTED
+        return INTERRUPTED
     return status
 
 

@@ -19,12 +19,13 @@ from typing import Any, TypeVar
 
 from app.command_hints import packages_remedy
 from app.errors import BadSettingError
+from app.exit_statuses import UNREACHABLE, USAGE
 from app.harness.faults import SERVER_FAULTS
 from app.project.folders import TOP
 from app.project.shell import quoted, quoted_program
 from app.trace.fault_table import HEALED_BY
 from lab.cleanup_guard import GuardedDirectory
-from lab.console import BAD_USAGE, UNREACHABLE as UNREACHABLE, print_to_stderr, wrap_notice
+from lab.console import print_to_stderr, wrap_notice
 from lab.interrupts import Interrupted, Interrupts
 from lab.real_servers import java_backend, java_install
 from lab.real_servers.ensemble import Ensemble, EnsembleError, PrintLine, Sleep, UnavailableError
@@ -115,7 +116,7 @@ def run_for_exit_status(interrupts: Interrupts, action: Callable[[], int]) -> in
 
     Returns:
         The result of ``action``, or 128 + n if signal n interrupted it, or UNREACHABLE if it raised
-            EnsembleError, or BAD_USAGE if it raised BadSettingError. An error is printed.
+            EnsembleError, or USAGE if it raised BadSettingError. An error is printed.
     """
     try:
         return action()
@@ -123,7 +124,7 @@ def run_for_exit_status(interrupts: Interrupts, action: Callable[[], int]) -> in
         return exc.status
     except BadSettingError as exc:
         print_to_stderr(str(exc))
-        return BAD_USAGE
+        return USAGE
     except EnsembleError as exc:
         if interrupts.signum is not None:  # the signal has reached what it had started, too
             return Interrupted(interrupts.signum).status

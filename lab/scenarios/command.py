@@ -9,18 +9,16 @@ from pathlib import Path
 
 from app.command_hints import Parser
 from app.demo.options import STANDARD_OUTPUT
-from app.demo.result_report import HELD, IN_DOUBT, INTERRUPTED, USAGE, VIOLATED
 from app.demo.timeline_option import require_writable
 from app.demo.trace_option import write_trace
 from app.errors import AppError
+from app.exit_statuses import HELD, INTERRUPTED, STATUS_OF_VERDICT, USAGE
 from lab.scenarios.game import Game
 from lab.scenarios.interactive import Session
 from lab.scenarios.scenario_file import MAX_MOVES, Scenario
 from lab.scenarios.screen import Screen, advice
 from lab.scenarios.solution import Solution
 from lab.scenarios.transcripts import compare, play_lines, start_game, verdict_line
-
-EXIT_STATUS = {"held": HELD, "violated": VIOLATED, "in doubt": IN_DOUBT}
 
 _INITIAL_WRITE = (
     "Before move 1, a client named init writes the initial value with your code. The verdict counts that "
@@ -132,7 +130,7 @@ def _play(given: argparse.Namespace, solution: Solution | None, screen: Screen) 
         title = given.file.name if given.file else game.first_line
         screen.say(*write_recordings(game, title, given.timeline, given.trace))
         screen.say(verdict_line(game))
-        return EXIT_STATUS[game.position.verdict.outcome]
+        return STATUS_OF_VERDICT[game.position.verdict.outcome]
 
 
 def write_recordings(game: Game, title: str, timeline: Path | None, trace_file: Path | None) -> list[str]:

@@ -14,9 +14,10 @@ from app.checker.verdict import Verdict
 from app.demo.console_output import Story
 from app.demo.demo_run import exit_process
 from app.demo.options import STANDARD_OUTPUT, Options, parse
-from app.demo.result_report import INTERRUPTED, USAGE, report_verdict
+from app.demo.result_report import report_verdict
 from app.demo.timeline_option import require_writable
 from app.errors import AppError
+from app.exit_statuses import INTERRUPTED, USAGE
 from app.project.folders import EXERCISES
 from lab.scenarios import BadMove, Game, Scenario
 from lab.scenarios.command import write_recordings

@@ -17,11 +17,11 @@ from eventlet import hubs
 from kazoo.recipe import lease
 
 from app.errors import BadSettingError
+from app.exit_statuses import USAGE
 from app.harness.run_folders import remove_own_folders
 from lab.simulated import clock
 
 _REAL_DATETIME = datetime.datetime
-_USAGE = 2  # the exit status for a mistake in a demo
 _EXITING = threading.Lock()
 
 
@@ -124,4 +124,4 @@ def _exit_if_refused(failure: "threading.ExceptHookArgs") -> None:
         sys.stderr.write(f"{Path(sys.argv[0]).name}: {failure.exc_value}\n")
         sys.stderr.flush()
         remove_own_folders()
-        os._exit(_USAGE)
+        os._exit(USAGE)

@@ -14,6 +14,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from app.command_hints import command_hint
+from app.exit_statuses import IN_DOUBT
 from app.project.folders import TOP
 from lab.interrupts import Interrupts
 from lab.kubernetes.deploy import PROVISIONER_FOLDER, build, image_ids
@@ -29,7 +30,6 @@ from lab.kubernetes.kubectl import (
     run,
 )
 
-_IN_DOUBT = 4  # the exit status of a demo that reaches no verdict
 LIMIT_S = 2400.0  # for all steps together, which take twenty minutes on an otherwise idle machine
 # Limits for building the image or a kind cluster, and for clean-up. Network speed is not under test.
 PREPARING_S, CLEANING_S = 900.0, 180.0
@@ -79,7 +79,7 @@ class ClusterNamespace:
         say(f"$ {line}")
         result = self._piped(line, given, show=True)
         if result.status != status:
-            is_in_doubt = result.status == _IN_DOUBT and "VERDICT in doubt" in result.output
+            is_in_doubt = result.status == IN_DOUBT and "VERDICT in doubt" in result.output
             kind = ClusterTimeout if is_in_doubt else ClusterError
             raise kind(f"{line}: exit status {result.status} instead of {status}: {result.last_line}")
         return result.output

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from app.exit_statuses import INTERRUPTED
 from lab.course_modules import DEMOS
 from lab.interrupts import Interrupts
 from lab.kubernetes.kubectl import ClusterError, ClusterTimeout, run
@@ -52,7 +53,9 @@ def play_the_demos(namespace: ClusterNamespace) -> None:
         namespace.run(f"{in_a_pod} python3 -m app.demo medium")
         easy.result()
     namespace.run(f"{in_a_pod} python3 -m app.demo hard")
-    namespace.run(f"{in_a_pod} timeout --preserve-status -s INT 8 python3 -m app.demo hard", status=130)
+    namespace.run(
+        f"{in_a_pod} timeout --preserve-status -s INT 8 python3 -m app.demo hard", status=INTERRUPTED
+    )
     namespace.until("kubectl exec zookeeper-0 -- zkCli.sh ls /demos", lambda output: "[]" in output)
 
 

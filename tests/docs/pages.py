@@ -6,7 +6,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from app.demo.result_report import IN_DOUBT
+from app.exit_statuses import IN_DOUBT
 from docs.generate.outputs import markdown_pages
 from tests.commands import ended, surroundings
 from tests.conftest import ROOT

@@ -13,7 +13,7 @@ import pytest
 
 from app.checker.history import History
 from app.checker.json_lines import read_history
-from app.demo.result_report import IN_DOUBT
+from app.exit_statuses import IN_DOUBT
 from app.harness.run_root import remove_tree
 from app.harness.server_control import ServerControl
 from app.os_support import REPRODUCIBLE_ENVIRONMENT

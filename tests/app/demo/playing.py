@@ -20,7 +20,7 @@ import pytest
 
 from app.demo.__main__ import tour
 from app.demo.options import parse
-from app.demo.result_report import IN_DOUBT
+from app.exit_statuses import IN_DOUBT
 from app.zookeeper import client as zk, paths
 from tests.commands import surroundings
 from tests.conftest import ROOT, visit

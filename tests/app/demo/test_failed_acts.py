@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from app.demo.result_report import IN_DOUBT, VIOLATED
+from app.exit_statuses import IN_DOUBT, VIOLATED
 from app.trace.reader import load_trace
 from app.viewer.replay.act_splitting import split_acts
 from tests.app.demo.editing import edited_tour

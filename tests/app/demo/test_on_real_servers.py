@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from app.checker.json_lines import read_history
-from app.demo.result_report import IN_DOUBT
+from app.exit_statuses import IN_DOUBT
 from app.zookeeper import paths
 from tests.app.demo.playing import (
     DEMOS,

@@ -10,7 +10,7 @@ import pytest
 from app.checker.demo_checks import judge_registers
 from app.checker.history import Recorder
 from app.checker.json_lines import read_history
-from app.demo.result_report import HELD, IN_DOUBT, USAGE, VIOLATED
+from app.exit_statuses import HELD, IN_DOUBT, USAGE, VIOLATED
 from app.harness.operation_recording import RunHistory
 from tests.app.demo.playing import assert_one_line
 from tests.commands import python

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from app.demo.result_report import IN_DOUBT, VIOLATED
+from app.exit_statuses import IN_DOUBT, VIOLATED
 from tests.app.demo.playing import ONLY_THE_LOAD
 from tests.app.demo.test_own_demo import DEMO
 from tests.commands import python, surroundings

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from app.demo.result_report import IN_DOUBT
+from app.exit_statuses import IN_DOUBT
 from tests.commands import ended
 from tests.conftest import ROOT, until
 from tests.inconclusive import InconclusiveRunError

@@ -8,7 +8,7 @@ from itertools import chain
 
 import pytest
 
-from app.demo.result_report import IN_DOUBT
+from app.exit_statuses import IN_DOUBT
 from tests.commands import python
 from tests.inconclusive import InconclusiveRunError
 
