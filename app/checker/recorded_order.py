@@ -17,7 +17,7 @@ from app.checker.history import INITIAL_WRITER, Operation
 from app.checker.linearizability import Zone, zones_of
 from app.checker.operation_descriptions import OperationFormatter
 from app.checker.stale_reads import RegisterHistory, has_unique_writes, is_initial
-from app.checker.verdict import Verdict, violated
+from app.checker.verdict import Verdict, broken_rule
 
 
 def find_order_violation(operations: Sequence[Operation], say: OperationFormatter) -> Verdict | None:
@@ -37,8 +37,8 @@ def find_order_violation(operations: Sequence[Operation], say: OperationFormatte
     involved = {one for zone in zones for one in (zone.write, zone.first, zone.last) if not is_initial(one)}
     part = [operation for operation in operations if operation in involved]
     # The first function needs a program order, which a process with overlapping operations does not have.
-    return find_model_violation("linearizable", part, versions, say) or violated(
-        f"{say.describe_all(part)}: the recorded order of the writes contradicts real time", *part
+    return find_model_violation("linearizable", part, versions, say) or broken_rule(
+        say.describe_all(part), "the recorded order of the writes contradicts real time", *part
     )
 
 

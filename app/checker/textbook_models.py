@@ -55,13 +55,8 @@ def iter_textbook_findings(
     """
     readings = (history, *(_with_times(history, times) for times in other_times))
     findings = (_with_each_answer(reading, has_real_time, is_at_rest) for reading in readings)
-    is_open = any(operation.value == ASKED for operation in history.operations)
     for (model, finding), *others in zip(*findings, strict=True):
-        # The first sentence of an open read's finding lists the values that the read may return.
-        results = {
-            (one.verdict, is_open and frozenset(one.sentence.partition(". ")[0].split()))
-            for one in (finding, *(other for _, other in others))
-        }
+        results = {(one.verdict, one.answers) for one in (finding, *(other for _, other in others))}
         doubt = Finding("undecided", finding.operations, f"{TAB_DOUBT}: use spaces instead")
         yield model, finding if len(results) == 1 else doubt
 
@@ -111,7 +106,9 @@ def _answer(asked: Operation, values: Sequence[Value], findings: Sequence[Findin
         )
     else:
         summary = f"{read} is undecided for {undecided}" if undecided else f"no value of {read} helps"
-    return replace(best, sentence=f"{summary}. If it returns {name}: {best.sentence}", rule="")
+    answers = frozenset(zip(names, (finding.verdict for finding in findings), strict=True))
+    sentence = f"{summary}. If it returns {name}: {best.sentence}"
+    return replace(best, sentence=sentence, rule="", answers=answers)
 
 
 def _with_known_time(

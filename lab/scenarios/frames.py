@@ -17,7 +17,6 @@ from lab.scenarios.world import SECOND_NS
 
 Frame: TypeAlias = dict[str, Any]
 
-_MOVE_NUMBERS = re.compile(r" (?:from move \d+ to move \d+|in move \d+(?: or later)?|before move 1)\b")
 _STATES = {"ok": "ok", "refused": "refused", "unknown": "in doubt"}
 
 
@@ -47,16 +46,16 @@ def frame(game: Game, *, moves: int = 1, round_trips: bool = False) -> Frame:
         "history": _history(world, [one for one in operations if not _is_initial(one)], game),
         "verdict": {
             "outcome": position.verdict.outcome,
-            "sentence": _for_the_board(position.verdict.sentence),
+            "sentence": _for_the_board(position.untimed_sentence),
         },
         "failed": position.has_failed,
         "actions": [],
     }
 
 
-def _for_the_board(verdict: str) -> str:
-    """Reword the checker's sentence: the board has no move numbers, and its history says NIL for null."""
-    return re.sub(r'(?<!")\bnull\b(?!")', "NIL", _MOVE_NUMBERS.sub("", verdict))
+def _for_the_board(sentence: str) -> str:
+    """Spell null as NIL, as the board's history does."""
+    return re.sub(r'(?<!")\bnull\b(?!")', "NIL", sentence)
 
 
 def _cards(game: Game) -> Iterable[Card]:

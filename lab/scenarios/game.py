@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from app.checker.history import History, successful_reads
-from app.checker.operation_descriptions import OperationFormatter
+from app.checker.operation_descriptions import TIME_PHRASE, OperationFormatter, without_times
 from app.checker.verdict import Verdict
 from app.trace import hooks
 from app.trace.format import Trace
@@ -27,7 +27,6 @@ from lab.scenarios.solution import Solution
 from lab.scenarios.world import SECOND_NS, describe_error
 
 _CODE_ERRORS = (Exception, NeverEnds, SystemExit)
-_TIMES = re.compile(r"\b(?:at|(?P<after>after)|from (?P<start>\d+\.\d{3}) to) (?P<end>\d+\.\d{3}) s\b")
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +38,7 @@ class Step:
         events: The messages that it delivered and the operations that it ended, in order.
         state: What each replica holds afterwards.
         verdict: The verdict on the game so far.
+        untimed_sentence: The verdict's sentence without the moves in which its operations happened.
         has_failed: Whether the protocol's code raised an exception or never ended. The game cannot go on.
         unfinished: What the process waits for, if the move began or timed out an operation that goes on.
     """
@@ -47,6 +47,7 @@ class Step:
     events: tuple[str, ...]
     state: Mapping[str, str]
     verdict: Verdict
+    untimed_sentence: str
     has_failed: bool = False
     unfinished: str = ""
     facts: tuple[Fact, ...] = field(default=(), repr=False, compare=False)  # the events, as data
@@ -202,7 +203,7 @@ class Game:
                 if hooks.tracer is not None:
                     hooks.tracer.add("act", title="The moves")
                 self._examples = shared_moves.examples(self.world)
-                self.start = Step("", (), self.world.protocol.state(), self._check())
+                self.start = Step("", (), self.world.protocol.state(), *self._check())
         except _CODE_ERRORS as error:
             self.close()
             if isinstance(error, ScenarioError):
@@ -222,7 +223,7 @@ class Game:
                 world.begin_move(len(self.steps) + 1)
                 shared_moves.make_move(world, move)
                 if not errors:
-                    verdict = self._check()
+                    verdict, untimed = self._check()
                     state = world.protocol.state()
         except BadMove:
             raise
@@ -232,14 +233,16 @@ class Game:
             problem = describe_error(errors[0], self._solution)
             world.say(problem)
             failed = Verdict("in doubt", f"move {len(self.steps) + 1} could not be finished: {problem}")
-            verdict = failed if world.violation is None else self._check()
+            verdict, untimed = (failed, failed.sentence) if world.violation is None else self._check()
         facts = tuple(world.facts)
         unfinished = "" if errors else world.unfinished
-        return Step(move, tuple(map(str, facts)), state, verdict, bool(errors), unfinished, facts)
+        return Step(move, tuple(map(str, facts)), state, verdict, untimed, bool(errors), unfinished, facts)
 
-    def _check(self) -> Verdict:
+    def _check(self) -> tuple[Verdict, str]:
+        """Return the verdict with moves in place of its times, and its sentence with neither."""
         verdict = self.world.check()
-        return replace(verdict, sentence=_in_moves(verdict, self.history().start_ns))
+        in_moves = replace(verdict, sentence=_in_moves(verdict, self.history().start_ns))
+        return in_moves, without_times(verdict.sentence)
 
     def compared_facts(self, replicas: Container[str]) -> list[Fact]:
         """Return what the last move did, what these replicas hold, and which messages wait."""
@@ -274,7 +277,7 @@ def _in_moves(verdict: Verdict, start_ns: int) -> str:
             return f"from move {first} to move {last}"
         return f"in move {last}" if last else "before move 1"
 
-    return _TIMES.sub(phrase, sentence)
+    return TIME_PHRASE.sub(phrase, sentence)
 
 
 @contextmanager

@@ -14,6 +14,7 @@ A model has an initial state ``begin`` and the methods ``steps``, ``alike`` and 
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass
+from enum import Enum
 from typing import Any, NamedTuple, get_args
 
 from app.checker.history import History, Operation
@@ -30,11 +31,12 @@ class SearchResult(NamedTuple):
     Attributes:
         states: The number of distinct states seen.
         steps: A shortest path to a state that violates the guarantee. It is empty if there is no such state.
+            ``str`` describes a step.
         broken: The violating state, or None.
     """
 
     states: int
-    steps: tuple[str, ...] = ()
+    steps: tuple["Request | PrimaryBackupStep", ...] = ()
     broken: Any = None
 
 
@@ -44,7 +46,7 @@ def search(world: Any) -> SearchResult:
     States with the same ``world.alike`` key have the same future, so only one of them is visited.
     """
     seen: set[Hashable] = {world.alike(world.begin)}
-    waiting: deque[tuple[Any, tuple[str, ...]]] = deque([(world.begin, ())])
+    waiting: deque[tuple[Any, tuple[Request | PrimaryBackupStep, ...]]] = deque([(world.begin, ())])
     while waiting:
         state, steps = waiting.popleft()
         for step, successor in world.steps(state):
@@ -87,6 +89,26 @@ class OperationState(NamedTuple):
         return (self.writes or returned).decode() or None
 
 
+class Request(NamedTuple):
+    """A step of the quorum model, in which one request reaches one replica.
+
+    Attributes:
+        client: The name of the client that has sent the request.
+        replica: The replica's number, from 1.
+        is_query: Whether the request belongs to the first phase of its operation.
+        completed: The operation, if the replica's response has completed it.
+    """
+
+    client: str
+    replica: int
+    is_query: bool
+    completed: OperationState | None
+
+    def __str__(self) -> str:
+        ends = f" and completes with the value {self.completed.value}" if self.completed else ""
+        return f"{self.client} {'queries' if self.is_query else 'writes to'} replica {self.replica}{ends}"
+
+
 class RegisterState(NamedTuple):
     """A state of the quorum model.
 
@@ -101,11 +123,12 @@ class RegisterState(NamedTuple):
     step: int = 0
 
 
+WRITER_1, WRITER_2, READER = "writer 1", "writer 2", "reader"
 CALLS = (
-    OperationState("writer 1", b"a"),
-    OperationState("writer 2", b"b"),
-    OperationState("reader"),
-    OperationState("reader"),
+    OperationState(WRITER_1, b"a"),
+    OperationState(WRITER_2, b"b"),
+    OperationState(READER),
+    OperationState(READER),
 )
 THREE_REPLICAS = RegisterState((UNWRITTEN,) * 3, CALLS)
 TWO_OF_THREE = quorum.Quorum(n=3, w=2, r=2)
@@ -133,8 +156,8 @@ class QuorumModel:
     adopts: Callable[..., bool] = quorum.adopts
     needs_write_back: Callable[..., bool] = quorum.needs_write_back
 
-    def steps(self, now: RegisterState) -> Iterator[tuple[str, RegisterState]]:
-        """Yield a description and the resulting state for each step that is possible in the state ``now``.
+    def steps(self, now: RegisterState) -> Iterator[tuple[Request, RegisterState]]:
+        """Yield each step that is possible in the state ``now``, with the resulting state.
 
         In a step, one request reaches one replica. The replica adopts the offered value if it is newer,
         and responds with the value that it then holds.
@@ -151,12 +174,10 @@ class QuorumModel:
                         responses=_put(call.responses, at, holds), began=call.began or step
                     )
                     after = self._answered(answered, step)
-                    description = (
-                        f"{call.client} {'writes to' if call.offers else 'queries'} replica {at + 1}"
-                    )
-                    ends = f" and completes with the value {after.value}" if after.ended == step else ""
+                    completed = after if after.ended == step else None
+                    request = Request(call.client, at + 1, not call.offers, completed)
                     replicas, calls = _put(now.replicas, at, holds), _put(now.calls, number, after)
-                    yield description + ends, RegisterState(replicas, calls, step)
+                    yield request, RegisterState(replicas, calls, step)
 
     def _answered(self, call: OperationState, step: int) -> OperationState:
         """Return the operation's state after its client has processed one more response."""
@@ -228,6 +249,26 @@ OLD_ACK, ACK = Ack.by("c", Epoch(1), DIGEST), Ack.by("b", FIRST, DIGEST)
 OUTCOMES = {decision: Outcome.of(decision, FIRST, DIGEST) for decision in get_args(Decision)}
 
 
+class PrimaryBackupStep(Enum):
+    """A step of the primary-backup model. Its value is its description."""
+
+    PUBLISH = "a publishes the payload"
+    OLD_ACK = "an earlier backup's ACK arrives"
+    COMMIT = "a commits"
+    TIME_OUT = "a times out and aborts"
+    TAKE_OVER = "b takes over"
+    FETCH = "b copies the acknowledged payload"
+    SETTLE_COMMITTED = "b decides the open transaction: committed"
+    SETTLE_ABORTED = "b decides the open transaction: aborted"
+    READ = "b reads the transaction"
+    COPY = "b copies the payload"
+    ACKNOWLEDGE = "b acknowledges"
+    DROP = "b drops its copy"
+
+    def __str__(self) -> str:
+        return self.value
+
+
 class PrimaryBackupState(NamedTuple):
     """A state of the primary-backup model, in which ``a`` is the primary until its backup ``b`` takes over.
 
@@ -265,25 +306,27 @@ class PrimaryBackupModel:
     backup_step: Callable[..., str] = pair.backup_step
     begin = PrimaryBackupState()
 
-    def steps(self, now: PrimaryBackupState) -> Iterator[tuple[str, PrimaryBackupState]]:
-        """Yield a description and the resulting state for each step that is possible in the state ``now``."""
+    def steps(self, now: PrimaryBackupState) -> Iterator[tuple[PrimaryBackupStep, PrimaryBackupState]]:
+        """Yield each step that is possible in the state ``now``, with the resulting state."""
         a_leads, undecided, does = now.epoch == FIRST, now.published and not now.outcome, now.does
         is_valid = now.ack is not None and self.is_valid_ack(now.ack, FIRST, DIGEST)
         settled = self.takeover_decision(now.ack, (FIRST, SECOND), DIGEST)
         may_settle = not a_leads and undecided and not does and (now.copied or not now.ack)
+        kind = PrimaryBackupStep
+        settle = kind.SETTLE_COMMITTED if settled == "committed" else kind.SETTLE_ABORTED
         for step, may_come, changes in (
-            ("a publishes the payload", a_leads and not now.published, {"published": True}),
-            ("an earlier backup's ACK arrives", a_leads and undecided and not now.ack, {"ack": OLD_ACK}),
-            ("a commits", a_leads and undecided and is_valid, {"outcome": OUTCOMES["committed"]}),
-            ("a times out and aborts", a_leads and undecided, {"outcome": OUTCOMES["aborted"]}),
-            ("b takes over", a_leads, {"epoch": SECOND}),
-            ("b copies the acknowledged payload", not a_leads and undecided and now.ack, {"copied": True}),
-            (f"b decides the open transaction: {settled}", may_settle, {"outcome": OUTCOMES[settled]}),
-            ("b reads the transaction", now.published and not does,
+            (kind.PUBLISH, a_leads and not now.published, {"published": True}),
+            (kind.OLD_ACK, a_leads and undecided and not now.ack, {"ack": OLD_ACK}),
+            (kind.COMMIT, a_leads and undecided and is_valid, {"outcome": OUTCOMES["committed"]}),
+            (kind.TIME_OUT, a_leads and undecided, {"outcome": OUTCOMES["aborted"]}),
+            (kind.TAKE_OVER, a_leads, {"epoch": SECOND}),
+            (kind.FETCH, not a_leads and undecided and now.ack, {"copied": True}),
+            (settle, may_settle, {"outcome": OUTCOMES[settled]}),
+            (kind.READ, now.published and not does,
              {"does": self.backup_step(now.outcome, PAYLOAD, False)}),
-            ("b copies the payload", "copy" in does, {"copied": True, "does": does[len("copy and "):]}),
-            ("b acknowledges", does == "acknowledge", {"ack": ACK if a_leads else now.ack, "does": ""}),
-            ("b drops its copy", does == "drop", {"copied": False, "does": ""}),
+            (kind.COPY, "copy" in does, {"copied": True, "does": does[len("copy and "):]}),
+            (kind.ACKNOWLEDGE, does == "acknowledge", {"ack": ACK if a_leads else now.ack, "does": ""}),
+            (kind.DROP, does == "drop", {"copied": False, "does": ""}),
         ):  # fmt: skip
             if may_come:
                 yield step, now._replace(**changes)
@@ -297,7 +340,7 @@ class PrimaryBackupModel:
         return now.outcome == OUTCOMES["committed"] and not now.copied
 
 
-# --- the real rules (WHOLE), and models with one mutated rule each (BENT) ---------------------------------
+# --- the real rules, and models with one mutated rule each --------------------------------------------------
 
 CORRECT_MODELS: Mapping[str, QuorumModel | PrimaryBackupModel] = {
     "the real quorum rules": QuorumModel(),

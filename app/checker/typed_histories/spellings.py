@@ -85,6 +85,10 @@ OPEN_END = re.compile(r" ?(?:-[- ]*[>→…]?|[>→…]|\.\.)[.… ]*")  # after
 _BRACKETS = {"|": "|", "[": "]", "<": ">", "(": ")"}
 
 
+class UnknownWord(HistoryError):
+    """A word stands where an operation should, and its line does not show what the author meant."""
+
+
 @dataclass(frozen=True, slots=True)
 class Typed:
     """An operation as it stands on a line.
@@ -184,7 +188,7 @@ def operations_in(line: str, position: int = 0) -> list[Typed]:
     """
     found, stop = leading_operations(line, position)
     if stop < len(line):
-        raise HistoryError(_not_an_operation(line, stop))
+        raise _not_an_operation(line, stop)
     return found
 
 
@@ -193,25 +197,25 @@ def _after_fill(line: str, position: int) -> int:
     return fill.end() if fill else position
 
 
-def _not_an_operation(line: str, position: int) -> str:
+def _not_an_operation(line: str, position: int) -> HistoryError:
     word = line[position:].split()[0]
     if _VERSIONS.match(line, position):
-        return (
+        return HistoryError(
             f"{quoted(word)} describes versions at a replica: call the variable x, and give each replica a "
             'line, as in "L1: W1(x1)"'
         )
     if re.match(r"\w+ ?\w*:\s*\S", line[position:]) and mentions_operation(line[position + len(word) :]):
-        return f"{quoted(word)} is not an operation: put each process on a line of its own"
+        return HistoryError(f"{quoted(word)} is not an operation: put each process on a line of its own")
     if re.search(r"[\[(@] ?$|\bat $", line[:position] + word[: word.startswith("@")]) and re.match(
         r"@? ?[\d, ]*\d\.\d", line[position:]
     ):
-        return (
+        return HistoryError(
             "a time must be a whole number: multiply all times by 100, for example, and write W(x)a [50,150]"
         )
     if line[:position].endswith("<"):
         word = f"<{word}"
     remark = "" if mentions_operation(line) else "put # before a line that is a remark, or "
-    return f"{quoted(word)} is not an operation: {remark}{EXAMPLE}"
+    return UnknownWord(f"{quoted(word)} is not an operation: {remark}{EXAMPLE}")
 
 
 def with_brackets(line: str, position: int, operations: list[Typed]) -> list[Typed]:

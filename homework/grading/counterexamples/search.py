@@ -19,7 +19,16 @@ from pathlib import Path
 from homework.grading.played_solution import PlayedSolution
 from homework.grading.submission import adapted_functions, load_assignment
 from lab.scenarios import BadMove, Game, ScenarioError
-from proof.model_check.model_checker import PrimaryBackupModel, QuorumModel, search
+from proof.model_check.model_checker import (
+    READER,
+    WRITER_1,
+    WRITER_2,
+    PrimaryBackupModel,
+    PrimaryBackupStep,
+    QuorumModel,
+    Request,
+    search,
+)
 
 MAX_MOVES = 16  # a longer scenario teaches no more than the replay of the simulation
 _RANDOM_GAMES, _RANDOM_MOVES = 30, 40
@@ -93,15 +102,16 @@ _ATTACKS = {
     ),
 }
 
-_CLIENTS = {"writer 1": ("A", "writes blue"), "writer 2": ("B", "writes orange"), "reader": ("C", "reads")}
+_CLIENTS = {WRITER_1: ("A", "writes blue"), WRITER_2: ("B", "writes orange"), READER: ("C", "reads")}
 _PRIMARY_BACKUP_MOVES = {
-    "a publishes": ["P writes blue via zk"],
-    "a commits": ["run P"],
-    "a times out": ["time out P", "run P"],
-    "b takes over": ["crash P"],
-    "b reads": ["zk -> B"],
-    "b acknowledges": ["B -> zk"],
-    "b decides": ["run B"],
+    PrimaryBackupStep.PUBLISH: ["P writes blue via zk"],
+    PrimaryBackupStep.COMMIT: ["run P"],
+    PrimaryBackupStep.TIME_OUT: ["time out P", "run P"],
+    PrimaryBackupStep.TAKE_OVER: ["crash P"],
+    PrimaryBackupStep.READ: ["zk -> B"],
+    PrimaryBackupStep.ACKNOWLEDGE: ["B -> zk"],
+    PrimaryBackupStep.SETTLE_COMMITTED: ["run B"],
+    PrimaryBackupStep.SETTLE_ABORTED: ["run B"],
 }
 
 Candidate = tuple[str, list[str]]  # a first line and its moves
@@ -122,14 +132,12 @@ def _from_the_model(name: str, file: Path) -> Iterator[Candidate]:
     steps = search(QuorumModel(**rules) if name == "quorum" else PrimaryBackupModel(**rules)).steps
     moves = []
     for step in steps:
-        if found := re.match(r"(writer \d|reader) (queries|writes to) replica (\d)", step):
-            client, operation = _CLIENTS[found[1]]
+        if isinstance(step, Request):
+            client, operation = _CLIENTS[step.client]
             # A client that is still busy refuses the operation, and a writer cannot use its value twice.
-            moves += [f"{client} {operation}"] * (found[2] == "queries") + [f"{client} <-> {found[3]}"]
+            moves += [f"{client} {operation}"] * step.is_query + [f"{client} <-> {step.replica}"]
         else:
-            moves += next(
-                (known for start, known in _PRIMARY_BACKUP_MOVES.items() if step.startswith(start)), []
-            )
+            moves += _PRIMARY_BACKUP_MOVES.get(step, [])
     if steps:
         yield ("quorum clients=ABC", moves) if name == "quorum" else ("pair", [*moves, "run"])
 
