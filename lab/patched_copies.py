@@ -33,16 +33,16 @@ def read_patch(patch: Path) -> str:
         raise PatchError(str(error)) from None
 
 
-def copy_source_tree(to: Path, rooms: Iterable[str]) -> Path:
+def copy_source_tree(to: Path, folders: Iterable[str]) -> Path:
     """Copy part of the source tree so that it can be patched, and return ``to``.
 
     File modes are not copied, because the original tree may be read-only.
 
     Args:
         to: The destination folder.
-        rooms: The source folders to copy. The demos and the Python files next to them are copied as well.
+        folders: The source folders to copy. The demos and the Python files next to them are copied as well.
     """
-    for name, file in files(rooms).items():
+    for name, file in files(folders).items():
         (to / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, to / name)
         if file.suffix == ".py":

@@ -42,7 +42,7 @@ def main(argv: Sequence[str], program: str) -> int:
     )
     parser.add_argument(
         "--week",
-        type=_week,
+        type=_module_folder,
         metavar="NAME",
         help="add the steps of this course module to the lesson in the web UI",
     )
@@ -87,7 +87,7 @@ def up(arguments: argparse.Namespace, interrupts: Interrupts) -> int:
     )
 
 
-def _week(name: str) -> Path:
+def _module_folder(name: str) -> Path:
     if (folder := lessons().get(name)) is None:
         known = ", ".join(lessons()) or "none"
         raise argparse.ArgumentTypeError(

@@ -38,8 +38,8 @@ def _check_models(options: argparse.Namespace) -> str:
     from proof.model_check.model_checker import CORRECT_MODELS, MUTATED_MODELS, RegisterState, history, search
 
     wrong, chapters = [], []
-    for name, world in {**MUTATED_MODELS, **CORRECT_MODELS}.items():
-        found = search(world)
+    for name, model in {**MUTATED_MODELS, **CORRECT_MODELS}.items():
+        found = search(model)
         summary = (
             f"violation after {len(found.steps)} steps"
             if found.steps

@@ -40,19 +40,19 @@ class SearchResult(NamedTuple):
     broken: Any = None
 
 
-def search(world: Any) -> SearchResult:
-    """Search the states of the model ``world`` breadth-first, until one violates the guarantee.
+def search(model: Any) -> SearchResult:
+    """Search the states of ``model`` breadth-first, until one violates the guarantee.
 
-    States with the same ``world.alike`` key have the same future, so only one of them is visited.
+    States with the same ``model.alike`` key have the same future, so only one of them is visited.
     """
-    seen: set[Hashable] = {world.alike(world.begin)}
-    waiting: deque[tuple[Any, tuple[Request | PrimaryBackupStep, ...]]] = deque([(world.begin, ())])
+    seen: set[Hashable] = {model.alike(model.begin)}
+    waiting: deque[tuple[Any, tuple[Request | PrimaryBackupStep, ...]]] = deque([(model.begin, ())])
     while waiting:
         state, steps = waiting.popleft()
-        for step, successor in world.steps(state):
-            if (key := world.alike(successor)) not in seen:
+        for step, successor in model.steps(state):
+            if (key := model.alike(successor)) not in seen:
                 seen.add(key)
-                if world.breaks(successor):
+                if model.breaks(successor):
                     return SearchResult(len(seen), (*steps, step), successor)
                 waiting.append((successor, (*steps, step)))
     return SearchResult(len(seen))

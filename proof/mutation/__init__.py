@@ -54,8 +54,8 @@ def run(options: argparse.Namespace) -> str:
     from proof.mutants import catalogue
     from proof.mutation.runner import run_mutants, select_mutants, update_page, verdict
 
-    worlds = {mutant.world for mutant in catalogue()}
-    if options.into and not (options.into.is_file() and {*(options.only or worlds)} <= worlds):
+    workloads = {mutant.workload for mutant in catalogue()}
+    if options.into and not (options.into.is_file() and {*(options.only or workloads)} <= workloads):
         raise BadSettingError(
             "--into needs an existing page and whole workloads: give --only workload names, not mutants"
         )

@@ -19,7 +19,7 @@ def with_plain_values(found: RunResult, play: Callable[[RunSpec], RunResult]) ->
         found: A violating run.
         play: Performs a run.
     """
-    if found.spec.world not in _WITH_ODD_VALUES or found.spec.plain_values:
+    if found.spec.workload not in _WITH_ODD_VALUES or found.spec.plain_values:
         return found
     return _if_it_still_fails(found, play(replace(found.spec, plain_values=True)))
 

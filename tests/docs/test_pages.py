@@ -107,9 +107,9 @@ def test_the_documented_exercise_diffs_match_their_patches():
 
 # --- paths, wherever they are named ---
 
-ROOMS = ("app", "browser", "docs", "k8s", "lab", "proof", "tests")
+FOLDERS = ("app", "browser", "docs", "k8s", "lab", "proof", "tests")
 KINDS = {".css", ".html", ".js", ".md", ".patch", ".py", ".toml", ".txt", ".yaml"}
-_PATH = re.compile(rf"(?<![\w./{{}}-])(?:{'|'.join(ROOMS)})/[\w./-]++(?!\\)")
+_PATH = re.compile(rf"(?<![\w./{{}}-])(?:{'|'.join(FOLDERS)})/[\w./-]++(?!\\)")
 _FILE = re.compile(r"(?<![\w./{}*-])[\w-]+\.(?:md|patch|py)\b")
 _SAID = re.compile(r'""".*?"""|#[^\n]*', re.S)
 # These files are cited but do not exist, because a reader or a command creates them.
@@ -146,7 +146,7 @@ _CREATED = re.compile(r"<!-- created: (.+?) -->")
 
 
 def files():
-    found = [*ROOT.iterdir(), *(path for room in ROOMS for path in (ROOT / room).rglob("*"))]
+    found = [*ROOT.iterdir(), *(path for folder in FOLDERS for path in (ROOT / folder).rglob("*"))]
     return [file for file in found if file.suffix in KINDS or file.name in ("Makefile", "Dockerfile")]
 
 

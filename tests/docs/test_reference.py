@@ -25,9 +25,9 @@ READ = re.compile(
 )
 
 
-def code(*rooms):
+def code(*folders):
     """Return the source of the demos and of all Python files below these folders."""
-    files = [*ROOT.glob("demo_*.py"), *(file for room in rooms for file in (ROOT / room).rglob("*.py"))]
+    files = [*ROOT.glob("demo_*.py"), *(file for folder in folders for file in (ROOT / folder).rglob("*.py"))]
     return "\n".join(file.read_text(encoding="utf-8") for file in files)
 
 

@@ -30,7 +30,7 @@ _END_S = 30.0
 _LATE_S = 1.0
 
 _releases: dict[str, str] = {}  # by worker
-_world: list[WorkerRun] = []
+_runs: list[WorkerRun] = []
 
 
 def play(spec: RunSpec) -> RunResult:
@@ -40,22 +40,22 @@ def play(spec: RunSpec) -> RunResult:
     return worker_workload.play(spec, _updating)
 
 
-def _updating(world: WorkerRun) -> Any:
-    choose = world.stage.random_for("update")
+def _updating(run: WorkerRun) -> Any:
+    choose = run.stage.random_for("update")
     before, after = choose.choice(_WAYS)
-    _world.append(world)
-    _releases.update({host.name: before for host in world.hosts})
-    world.judge.releases = 2
+    _runs.append(run)
+    _releases.update({host.name: before for host in run.hosts})
+    run.judge.releases = 2
     if choose.random() < 0.5:
         setattr(job_code, module_digests.__name__, _codes)
-        world.judge.has_code = lambda name, code: code.startswith(f"{_releases[name]}'s ")
-    return eventlet.spawn(_update, world, after, choose)
+        run.judge.has_code = lambda name, code: code.startswith(f"{_releases[name]}'s ")
+    return eventlet.spawn(_update, run, after, choose)
 
 
-def _update(world: WorkerRun, to: str, choose: Random) -> None:
+def _update(run: WorkerRun, to: str, choose: Random) -> None:
     """Shut the workers down in an orderly way, one at a time, and restart each with the release ``to``."""
     rest_s = choose.choice(_REST_S)
-    for host in choose.sample(world.hosts, len(world.hosts)):
+    for host in choose.sample(run.hosts, len(run.hosts)):
         eventlet.sleep(choose.uniform(0.0, rest_s))
         host.end(_END_S)
         eventlet.sleep(_LATE_S)
@@ -82,4 +82,4 @@ def _codes(found: job_code.SourceFiles) -> dict[str, str]:
 def _current_release() -> str:
     """Return the release of the worker whose code is running now."""
     process = hubs.get_hub().acting
-    return next(_releases[host.name] for host in _world[0].hosts if host.process is process)
+    return next(_releases[host.name] for host in _runs[0].hosts if host.process is process)

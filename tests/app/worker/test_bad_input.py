@@ -102,14 +102,14 @@ def test_a_picture_with_a_transparent_palette_entry_is_processed(cluster):
     assert result.size == (60, 60)
 
 
-WHOLE = pytest.mark.slow
-
-
 @pytest.mark.parametrize(
     "name",
     [
         "../../etc/passwd",
-        *(pytest.param(name, marks=WHOLE) for name in ("..\\..\\boot.ini", "a\nb.tif", "x" * 5000)),
+        *(
+            pytest.param(name, marks=pytest.mark.slow)
+            for name in ("..\\..\\boot.ini", "a\nb.tif", "x" * 5000)
+        ),
     ],
 )
 def test_file_name_is_sanitized_and_never_used_as_a_path(cluster, name):

@@ -23,8 +23,8 @@ from proof.model_check.model_checker import (
 )
 from tests.conftest import ROOT
 
-QUORUMS = [world for world in MUTATED_MODELS.values() if isinstance(world, QuorumModel)]
-PAIR_RULES = [name for name, world in MUTATED_MODELS.items() if isinstance(world, PrimaryBackupModel)]
+QUORUMS = [model for model in MUTATED_MODELS.values() if isinstance(model, QuorumModel)]
+PAIR_RULES = [name for name, model in MUTATED_MODELS.items() if isinstance(model, PrimaryBackupModel)]
 ONE_WRITER = THREE_REPLICAS._replace(calls=(CALLS[0], *CALLS[2:]))
 
 
@@ -38,11 +38,11 @@ def test_one_writer_and_a_reader_are_linearizable_only_with_write_back():
 
 @pytest.mark.slow
 def test_merging_equivalent_states_hides_no_shorter_schedule(monkeypatch):
-    worlds = [replace(model, begin=ONE_WRITER) for model in (QuorumModel(), *QUORUMS)]
-    found = [search(world) for world in worlds]
+    models = [replace(model, begin=ONE_WRITER) for model in (QuorumModel(), *QUORUMS)]
+    found = [search(model) for model in models]
     monkeypatch.setattr(QuorumModel, "alike", lambda self, now: now._replace(step=0))
-    for world, before in zip(worlds, found, strict=True):
-        assert len(search(world).steps) == len(before.steps)
+    for model, before in zip(models, found, strict=True):
+        assert len(search(model).steps) == len(before.steps)
 
 
 @pytest.mark.parametrize("name", PAIR_RULES)

@@ -18,7 +18,7 @@ from tests.prerequisites import require_program
 from tests.user_files import user_modules
 
 USER_MODULES = user_modules()
-MUTANTS = [mutant for mutant in catalogue() if mutant.world not in USER_MODULES]
+MUTANTS = [mutant for mutant in catalogue() if mutant.workload not in USER_MODULES]
 LEAST = {"quorum": 10, "pair": 12, "eventual": 6, "worker": 12, "causal": 12}
 MOST_LINES = 12  # removed plus added: one guard, not a new protocol
 
@@ -34,17 +34,17 @@ def changed_lines(patch):
     return [line for line in lines if line[:1] in ("-", "+") and line[:4] not in ("--- ", "+++ ")]
 
 
-def test_each_world_has_enough_mutants_and_all_exercises_are_mutants():
-    found = Counter(mutant.world for mutant in MUTANTS)
+def test_each_workload_has_enough_mutants_and_all_exercises_are_mutants():
+    found = Counter(mutant.workload for mutant in MUTANTS)
     assert set(found) <= {*WORKLOADS, *COURSE_WORKLOADS}
-    assert all(found[world] >= least for world, least in LEAST.items())
+    assert all(found[workload] >= least for workload, least in LEAST.items())
     exercises = set((TOP / "docs" / "exercises").rglob("*.patch"))
     assert {mutant.patch for mutant in MUTANTS if "exercises" in mutant.patch.parts} == exercises
     assert len(EXERCISES) == len(exercises)
-    assert len({(mutant.world, mutant.name) for mutant in MUTANTS}) == len(MUTANTS)
+    assert len({(mutant.workload, mutant.name) for mutant in MUTANTS}) == len(MUTANTS)
 
 
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: f"{mutant.world}/{mutant.name}")
+@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: f"{mutant.workload}/{mutant.name}")
 def test_a_mutant_has_one_sentence_a_small_patch_and_can_be_imported(mutant, unmutated_tree, tmp_path):
     assert re.fullmatch(r"[A-Z]((?!\. ).)*\.", mutant.sentence), (
         f"begin {mutant.patch} with `# ` and one sentence that states the guarantee that it breaks"
@@ -61,7 +61,7 @@ def test_no_mutant_uses_an_undefined_name(unmutated_tree, tmp_path):
     """A NameError would be a crash, which does not show that the checker detects the mutant."""
     pytest.importorskip("ruff", reason="ruff, of requirements-dev.txt, knows the names")
     for mutant in MUTANTS:
-        patch_copies(mutant, unmutated_tree, tmp_path / mutant.world / mutant.name)
+        patch_copies(mutant, unmutated_tree, tmp_path / mutant.workload / mutant.name)
     rules = "F821,F822,F823"
     found = python("-m", "ruff", "check", "--isolated", "--no-cache", "--select", rules, tmp_path)
     assert found.returncode == 0, found.stdout
@@ -74,7 +74,7 @@ def test_no_mutant_uses_an_undefined_name(unmutated_tree, tmp_path):
 def test_the_usual_tools_apply_and_undo_every_mutant(tool, unmutated_tree, tmp_path):
     require_program(tool[0])
     for mutant in MUTANTS:
-        ours = tmp_path / mutant.world / mutant.name / "ours"
+        ours = tmp_path / mutant.workload / mutant.name / "ours"
         theirs = ours.with_name("theirs")
         changed = patch_copies(mutant, unmutated_tree, ours)
         shutil.copytree(ours, theirs)

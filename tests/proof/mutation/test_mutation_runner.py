@@ -62,7 +62,7 @@ def page(tmp_path, monkeypatch):
 
 
 def test_only_the_measured_workloads_row_is_replaced(page):
-    pair = [replace(result, mutant=replace(result.mutant, world="pair")) for result in (HELD, KILLED)]
+    pair = [replace(result, mutant=replace(result.mutant, workload="pair")) for result in (HELD, KILLED)]
     trials.update_page(page, [*pair, HELD, KILLED])
     trials.update_page(page, [HELD, replace(KILLED, seeds=1200)])
     lines = page.read_text(encoding="utf-8").splitlines()
@@ -80,13 +80,13 @@ def test_unexpected_results_are_stored_as_such(page):
     assert trials.detection_summary({"quorum": 1000}).endswith("quorum 0 of 1")
 
 
-def test_mutants_are_chosen_by_name_or_world_with_their_controls():
-    names = [(mutant.world, mutant.name) for mutant in trials.select_mutants(["clients_id", "eventual"])]
+def test_mutants_are_chosen_by_name_or_workload_with_their_controls():
+    names = [(mutant.workload, mutant.name) for mutant in trials.select_mutants(["clients_id", "eventual"])]
     assert names[-2:] == [("quorum", CONTROL), ("quorum", "clients_id")]
     assert names[0] == ("eventual", CONTROL)
-    assert {world for world, _ in names} == {"quorum", "eventual"}
+    assert {workload for workload, _ in names} == {"quorum", "eventual"}
     assert len(trials.select_mutants(None)) == len(catalogue()) + len(
-        {mutant.world for mutant in catalogue()}
+        {mutant.workload for mutant in catalogue()}
     )
 
 
@@ -100,7 +100,7 @@ def test_the_control_changes_nothing(tmp_path):
 
 
 def test_more_seeds_are_reported_to_detect_more_mutants():
-    quorums = sum(mutant.world == "quorum" for mutant in catalogue())
+    quorums = sum(mutant.workload == "quorum" for mutant in catalogue())
     summaries = [trials.detection_summary({"quorum": seeds}) for seeds in (1, 20, 1000)]
     few, more, most = (int(re.search(rf"quorum (\d+) of {quorums}$", text)[1]) for text in summaries)
     assert few < more < most == quorums
@@ -114,8 +114,8 @@ def test_the_summary_needs_no_results_page(monkeypatch, tmp_path):
 
 def test_the_stored_results_have_each_mutant():
     stored = json.loads((TOP / "proof" / "mutation.json").read_text(encoding="utf-8"))
-    built_in = [mutant for mutant in catalogue() if mutant.world in WORKLOADS]
-    assert [mutant.name for mutant in built_in if mutant.name not in stored[mutant.world]["seeds"]] == []
+    built_in = [mutant for mutant in catalogue() if mutant.workload in WORKLOADS]
+    assert [mutant.name for mutant in built_in if mutant.name not in stored[mutant.workload]["seeds"]] == []
 
 
 def test_the_results_page_matches_the_stored_results(page):

@@ -28,7 +28,7 @@ class SeedResult:
 
 @pytest.fixture(scope="module")
 def play(tmp_path_factory):
-    """Yield a function that runs each (world, seed) until one does not hold, and returns the last result.
+    """Yield a function that runs each (workload, seed) until one does not hold, and returns the last result.
 
     Its keyword ``tree`` names a copy of the code to run. See seed_runner.py.
     """
@@ -62,10 +62,10 @@ def play_patched(play, tmp_path_factory):
     """Return a function that applies a patch to a copy of the code, calls ``play``, and undoes the patch."""
     tree = copy_of_the_code(tmp_path_factory.mktemp("code"))
 
-    def run(patch, world, seeds):
+    def run(patch, workload, seeds):
         changed = apply(TOP / patch, tree)
         try:
-            return play(*((world, seed) for seed in seeds), tree=tree)
+            return play(*((workload, seed) for seed in seeds), tree=tree)
         finally:
             for name in changed:
                 shutil.copy2(TOP / name, tree / name)

@@ -46,8 +46,8 @@ def _answer(tree, seeds):
         from proof.simulation.command import run_in_child
         from proof.simulation.harness import RunSpec
 
-        for world, seed in seeds:
-            result = run_in_child(RunSpec(world, seed))
+        for workload, seed in seeds:
+            result = run_in_child(RunSpec(workload, seed))
             if result.outcome != "held":
                 break
         os.write(1, f"{json.dumps([result.outcome, result.judge, result.verdict.sentence])}\n".encode())

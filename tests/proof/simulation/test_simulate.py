@@ -33,14 +33,15 @@ def broken_project(tmp_path_factory):
 
 
 @pytest.mark.parametrize(
-    "world", [name if name == "quorum" else pytest.param(name, marks=pytest.mark.slow) for name in WORKLOADS]
+    "workload",
+    [name if name == "quorum" else pytest.param(name, marks=pytest.mark.slow) for name in WORKLOADS],
 )
-def test_world_holds_and_a_seed_repeats_its_history_exactly(world, tmp_path):
+def test_workload_holds_and_a_seed_repeats_its_history_exactly(workload, tmp_path):
     for folder in ("once", "again"):
-        result = simulate(ROOT, "--workload", world, "--seed", "2", "--export", str(tmp_path / folder))
+        result = simulate(ROOT, "--workload", workload, "--seed", "2", "--export", str(tmp_path / folder))
         assert result.returncode == 0, result.stdout
         assert result.stdout.splitlines()[-1].startswith("VERDICT held: ")
-    once, again = ((tmp_path / folder / f"{world}-2.jsonl").read_bytes() for folder in ("once", "again"))
+    once, again = ((tmp_path / folder / f"{workload}-2.jsonl").read_bytes() for folder in ("once", "again"))
     assert once == again
 
 

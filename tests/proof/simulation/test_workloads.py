@@ -32,7 +32,7 @@ def test_a_pair_on_one_machine_is_a_violation_if_no_disk_has_failed(play, tmp_pa
     assert play(*(("pair", seed) for seed in range(1, 40)), tree=tmp_path).outcome == "violated"
 
 
-WHOLE = pytest.mark.slow  # the quick suite keeps only a few cases
+SLOW = pytest.mark.slow  # the quick suite keeps only a few cases
 # Any of these checks of the pair may be the first to notice a missing or wrong payload.
 KEPT = (
     "durability",
@@ -44,46 +44,46 @@ NEEDLESS = ("availability",)
 
 
 @pytest.mark.parametrize(
-    ("patch", "world", "first", "judges", "begins"),
+    ("patch", "workload", "first", "judges", "begins"),
     [
         # a backup that does not wait for its disk
         ("docs/exercises/ack_first.patch", "pair", 2, KEPT, ""),
-        pytest.param("proof/mutants/pair/folder_not_synced.patch", "pair", 2, KEPT, "", marks=WHOLE),
+        pytest.param("proof/mutants/pair/folder_not_synced.patch", "pair", 2, KEPT, "", marks=SLOW),
         # a deposed primary that reports "refused" for a transaction that its successor may commit
-        pytest.param("proof/mutants/pair/deposed_says_refused.patch", "pair", 3, KEPT, "", marks=WHOLE),
+        pytest.param("proof/mutants/pair/deposed_says_refused.patch", "pair", 3, KEPT, "", marks=SLOW),
         # a backup that mistakes an emptied payload for a real one
-        pytest.param("proof/mutants/pair/blanked_payload_copied.patch", "pair", 106, KEPT, "", marks=WHOLE),
+        pytest.param("proof/mutants/pair/blanked_payload_copied.patch", "pair", 106, KEPT, "", marks=SLOW),
         # a publisher that ignores the version
-        pytest.param("docs/exercises/blind_publisher.patch", "eventual", 1, LOG, "", marks=WHOLE),
+        pytest.param("docs/exercises/blind_publisher.patch", "eventual", 1, LOG, "", marks=SLOW),
         # a copy of an upload that is deleted before its job has ended
         pytest.param("proof/mutants/worker/swept_before_its_end.patch", "worker", 1, LOG,
-                     "an acknowledged payload is on two disks", marks=WHOLE),
+                     "an acknowledged payload is on two disks", marks=SLOW),
         # a stale claimant whose result counts
         pytest.param("docs/exercises/chaos/no_version_check.patch", "worker", 12, LOG,
-                     "only a task's last claimant stores its result", marks=WHOLE),
+                     "only a task's last claimant stores its result", marks=SLOW),
         # a new master that begins a job whose upload is undecided
         pytest.param("proof/mutants/worker/undecided_job_runs.patch", "worker", 69, LOG,
-                     "a job starts only after its upload is committed", marks=WHOLE),
+                     "a job starts only after its upload is committed", marks=SLOW),
         # a clean-up that nobody finishes when its master has died
         pytest.param("proof/mutants/worker/plan_removed_first.patch", "worker", 11, ("final state",),
-                     "a finished job is listed once", marks=WHOLE),
+                     "a finished job is listed once", marks=SLOW),
         # needless refusals
         ("proof/mutants/eventual/lost_race_refuses.patch", "eventual", 1, NEEDLESS, "another publisher"),
-        pytest.param("proof/mutants/pair/ack_goes_unheard.patch", "pair", 5, NEEDLESS, "", marks=WHOLE),
-        pytest.param("proof/mutants/pair/retry_is_a_conflict.patch", "pair", 1, NEEDLESS, "", marks=WHOLE),
+        pytest.param("proof/mutants/pair/ack_goes_unheard.patch", "pair", 5, NEEDLESS, "", marks=SLOW),
+        pytest.param("proof/mutants/pair/retry_is_a_conflict.patch", "pair", 1, NEEDLESS, "", marks=SLOW),
         pytest.param("proof/mutants/worker/one_worker_too_many.patch", "worker", 3, NEEDLESS,
-                     "5 workers are alive", marks=WHOLE),
+                     "5 workers are alive", marks=SLOW),
         # a master that leaves a dead worker's task to its safety net
         pytest.param("proof/mutants/worker/death_goes_unheard.patch", "worker", 25, ("task availability",),
-                     "", marks=WHOLE),
+                     "", marks=SLOW),
         # a copy that gets its final name before it is completely written
         pytest.param("proof/mutants/worker/copied_in_place.patch", "worker", 1, LOG,
-                     "a file appears atomically", marks=WHOLE),
+                     "a file appears atomically", marks=SLOW),
     ],
 )  # fmt: skip
-def test_flawed_protocol_causes_a_violation(play_patched, patch, world, first, judges, begins):
+def test_flawed_protocol_causes_a_violation(play_patched, patch, workload, first, judges, begins):
     """The seed ``first`` has found the bug. A change to the code can shift the seeds, so others follow."""
-    result = play_patched(patch, world, range(first, first + 100))
+    result = play_patched(patch, workload, range(first, first + 100))
     assert result.outcome == "violated", result.sentence
     assert result.judge in judges, result.sentence
     assert result.sentence.startswith(begins), result.sentence
@@ -117,12 +117,12 @@ def test_worker_bugs_found_by_simulation_stay_fixed():
 @pytest.mark.slow
 def test_exception_in_a_run_or_checker_is_in_doubt_and_is_located(play, tmp_path):
     tree = copy_of_the_code(tmp_path)
-    worlds = tree / "proof" / "simulation" / "workloads"
-    with (worlds / "eventual_checker.py").open("a", encoding="utf-8") as judge:
+    workloads = tree / "proof" / "simulation" / "workloads"
+    with (workloads / "eventual_checker.py").open("a", encoding="utf-8") as judge:
         judge.write("\n\nConfigLog.heard = lambda self, entry: {}[7]\n")
     result = play(("eventual", 7), tree=tree)
     assert (result.outcome, "KeyError(7)" in result.sentence) == ("in doubt", True)
-    (worlds / "eventual_workload.py").write_text(
+    (workloads / "eventual_workload.py").write_text(
         "def play(script):\n    raise KeyError(7)\n", encoding="utf-8"
     )
     result = play(("eventual", 7), tree=tree)

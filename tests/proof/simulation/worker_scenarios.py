@@ -37,13 +37,13 @@ def _start_workers(folder):
 
 def an_upload_that_was_copied_after_its_jobs_end(folder):
     """Return the uploads and the number of results on the shared volume after the master has changed."""
-    world, shared = _start_workers(folder)
-    world.users[0].act(1)
-    assert until(lambda: bool(world.judge.manifests) and not world.judge.unfinished(), 60, 1.0)
+    run, shared = _start_workers(folder)
+    run.users[0].act(1)
+    assert until(lambda: bool(run.judge.manifests) and not run.judge.unfinished(), 60, 1.0)
     until(lambda: not any((shared / "uploads").iterdir()), 60, 1.0)
-    ((job_id, manifest),) = world.judge.manifests.items()
+    ((job_id, manifest),) = run.judge.manifests.items()
     (shared / "uploads" / f"{job_id}.{manifest.sha256}").write_bytes(b"late")
-    change_master(world)
+    change_master(run)
     until(lambda: not any((shared / "uploads").iterdir()), 60, 1.0)
     uploads, results = ([path.name for path in (shared / part).iterdir()] for part in ("uploads", "results"))
     return [uploads, len(results)]
@@ -51,18 +51,18 @@ def an_upload_that_was_copied_after_its_jobs_end(folder):
 
 def a_master_that_is_asked_to_end_during_jobs(folder):
     """Return whether the master's process exits by itself."""
-    world, _ = _start_workers(folder)
-    for user in world.users:
+    run, _ = _start_workers(folder)
+    for user in run.users:
         eventlet.spawn(user.act, 2)
-    world.stage.moments.wait(InjectionPoint.CLAIMED, 60)
-    master = next(host for host in world.hosts if host.leads)
+    run.stage.moments.wait(InjectionPoint.CLAIMED, 60)
+    master = next(host for host in run.hosts if host.leads)
     master.process.run(master.worker.stop)
     return until(lambda: master.process.is_dead, 20, 1.0)
 
 
 def jobs_whose_large_reduced_value_is_lost(folder):
     """Return whether any value was lost, the unfinished jobs, and the violations."""
-    world, shared = _start_workers(folder)
+    run, shared = _start_workers(folder)
     lost = set()
 
     def claimed(task, *_):
@@ -72,45 +72,45 @@ def jobs_whose_large_reduced_value_is_lost(folder):
                 lost.add(job_id)
                 value.unlink()
 
-    world.judge.on_claim.append(claimed)
-    world.users[0].act(12)
-    until(lambda: not world.judge.unfinished(), 60, 1.0)
+    run.judge.on_claim.append(claimed)
+    run.users[0].act(12)
+    until(lambda: not run.judge.unfinished(), 60, 1.0)
     return [
         len(lost) > 0,
-        world.judge.unfinished(),
-        [violation.sentence for violation in world.judge.violations],
+        run.judge.unfinished(),
+        [violation.sentence for violation in run.judge.violations],
     ]
 
 
 def a_worker_that_has_another_shared_folder(folder):
     """Return the unfinished jobs and the violations."""
-    world, _ = _start_workers(folder)
-    blind = next(host for host in world.hosts if host.worker.session.role == "worker")
+    run, _ = _start_workers(folder)
+    blind = next(host for host in run.hosts if host.worker.session.role == "worker")
     blind.worker.resources.shared.__init__(Path(folder) / "elsewhere")
-    world.users[0].act(6)
-    until(lambda: not world.judge.unfinished(), 120, 1.0)
-    return [world.judge.unfinished(), [violation.sentence for violation in world.judge.violations]]
+    run.users[0].act(6)
+    until(lambda: not run.judge.unfinished(), 120, 1.0)
+    return [run.judge.unfinished(), [violation.sentence for violation in run.judge.violations]]
 
 
 def a_job_whose_offer_was_left_on_the_board(folder):
     """Return whether the job fails."""
-    world, _ = _start_workers(folder)
-    client, old = world.stage.connect(world.stage.line(), 60.0), paths.board(job_id_for("key"))
+    run, _ = _start_workers(folder)
+    client, old = run.stage.connect(run.stage.line(), 60.0), paths.board(job_id_for("key"))
     zk.wait(client.create_async(old, b"old"), zk.Deadline(60))
-    transactions_of_a_small_job(folder, world)
-    return any("failed" in violation.sentence for violation in world.judge.violations)
+    transactions_of_a_small_job(folder, run)
+    return any("failed" in violation.sentence for violation in run.judge.violations)
 
 
 def a_job_whose_record_was_deleted(folder):
     """Return the job's error, and whether the job has a number among the finished jobs."""
-    world, _ = _start_workers(folder)
-    client = world.stage.connect(world.stage.line(), 60.0)
+    run, _ = _start_workers(folder)
+    client = run.stage.connect(run.stage.line(), 60.0)
     upload = TrackedUpload("a.txt", "wordcount", b"ant", b'{"ant": 1}', None, "key")
-    world.judge.expect(upload)
+    run.judge.expect(upload)
     deleted = partial(remove_tree, client, paths.job(job_id_for("key")), zk.Deadline(60))
-    world.judge.on_claim.append(lambda *_: eventlet.spawn(deleted))
-    world.users[0]._record(upload)
-    master = next(host for host in world.hosts if host.leads).worker.master
+    run.judge.on_claim.append(lambda *_: eventlet.spawn(deleted))
+    run.users[0]._record(upload)
+    master = next(host for host in run.hosts if host.leads).worker.master
     (progress,) = master.jobs.known.values()
     until(lambda: progress.result is not None, 60, 1.0)
     return [progress.result.error, progress.number is not None]
@@ -118,29 +118,27 @@ def a_job_whose_record_was_deleted(folder):
 
 def a_job_whose_plan_was_deleted(folder):
     """Return the job's outcome under the next master."""
-    world, _ = _start_workers(folder)
-    client = world.stage.connect(world.stage.line(), 60.0)
+    run, _ = _start_workers(folder)
+    client = run.stage.connect(run.stage.line(), 60.0)
     data = (b"\xff" * seals.ROW_BYTES) * 30
     upload = TrackedUpload("a", "seals", data, seals.result_of(data), None, "key")
-    world.judge.expect(upload)
-    world.users[0]._record(upload)
+    run.judge.expect(upload)
+    run.users[0]._record(upload)
     until(lambda: client.exists(paths.plan(upload.ids[0])) is not None, 20, 0.05)
     zk.wait(client.delete_async(paths.plan(upload.ids[0])), zk.Deadline(60))
-    next(host for host in world.hosts if host.leads).crash()
-    until(lambda: world.users[0].look(upload) and upload.found in ("right", "wrong", "failed"), 120, 1.0)
+    next(host for host in run.hosts if host.leads).crash()
+    until(lambda: run.users[0].look(upload) and upload.found in ("right", "wrong", "failed"), 120, 1.0)
     return upload.found
 
 
-def transactions_of_a_small_job(folder, world=None):
+def transactions_of_a_small_job(folder, run=None):
     """Count a job's ZooKeeper transactions from upload to end, without faults. Every server logs each one."""
-    world = world or _start_workers(folder)[0]
+    run = run or _start_workers(folder)[0]
     upload = TrackedUpload("a.txt", "wordcount", b"ant", b'{"ant": 1}', None, "key")
     seen = []
-    world.judge.expect(upload)
-    world.stage.ensemble.listeners.append(
-        lambda entry: seen.append({change.path for change in entry.changes})
-    )
-    world.users[0]._record(upload)
+    run.judge.expect(upload)
+    run.stage.ensemble.listeners.append(lambda entry: seen.append({change.path for change in entry.changes}))
+    run.users[0]._record(upload)
     until(lambda: any(paths.ended(upload.ids[0]) in changed for changed in seen[1:]), 60, 1.0)
     return sum(any(upload.ids[0] in path for path in changed) for changed in seen)
 
@@ -173,7 +171,7 @@ def a_task_computed_by_a_plan_that_was_replaced(folder):
 
 def a_job_that_is_edited_while_it_runs(folder):
     """Return how many pieces each version of the job's file has counted."""
-    world, shared = _start_workers(folder)
+    run, shared = _start_workers(folder)
     code = Path(tempfile.mkdtemp(dir=folder)) / "edited.py"
     code.write_text(EDITED)
     jobs.__path__.append(str(code.parent))
@@ -184,11 +182,11 @@ def a_job_that_is_edited_while_it_runs(folder):
         if len(claims) == 4:
             code.write_text(f"# The newer version\n{EDITED}")
 
-    world.judge.on_claim.append(claimed)
+    run.judge.on_claim.append(claimed)
     upload = TrackedUpload("a.txt", "edited", b"ant\n" * 200, b"", None, "key")
-    world.judge.expect(upload)
-    world.users[0]._record(upload)
-    until(lambda: not world.judge.unfinished(), 60, 1.0)
+    run.judge.expect(upload)
+    run.users[0]._record(upload)
+    until(lambda: not run.judge.unfinished(), 60, 1.0)
     (result,) = (shared / "results").iterdir()
     return json.loads(result.read_text())["words"]
 
@@ -209,9 +207,9 @@ JOB = Edited()
 
 def a_worker_that_never_comes_back(folder):
     """Return the violations that the final check reports."""
-    world, _ = _start_workers(folder)
-    next(host for host in world.hosts if not host.leads).crash()
-    return [str(violation) for violation in _finish_and_audit(world)["final state"]]
+    run, _ = _start_workers(folder)
+    next(host for host in run.hosts if not host.leads).crash()
+    return [str(violation) for violation in _finish_and_audit(run)["final state"]]
 
 
 if __name__ == "__main__":
