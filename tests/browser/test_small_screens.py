@@ -89,7 +89,7 @@ def test_each_marked_move_is_in_sight_with_the_controls(size, page, site, built_
         hint.dispatch_event("click")
         while page.locator("#game").get_attribute("data-status") == "playing":
             hint.dispatch_event("click")
-            assert page.locator(".hinted, .game-panel").evaluate_all(HIDDEN) == [], page.url
+            assert page.locator(".hinted, .game-status, .game-controls").evaluate_all(HIDDEN) == [], page.url
             if not page.locator(".hinted").count():
                 break  # these sizes of the quorums allow no win
             page.keyboard.press("Enter")
