@@ -32,25 +32,6 @@ _FOR_THE_PAGE = {
 _CODE = ("app/**/*.py", "lab/scenarios/**/*.py", "lab/simulated/*.py", "docs/exercises/*.patch")
 
 
-def entries() -> list[Entry]:
-    """Return a level for each id that ``game.html?level=`` accepts.
-
-    A ``correct_id`` gives its level on the correct protocol, where the goal is impossible.
-
-    Raises:
-        TomlError: levels.toml is invalid.
-    """
-    found = []
-    for entry in listed_levels():
-        found.append(entry)
-        if entry.correct_id:
-            shared = entry.model_dump(exclude={"correct", "correct_id", "stops", "sizes", "violation"})
-            rules = {"id": entry.correct_id, "first_line": entry.correct, "impossible": True}
-            texts = {"protocol": entry.stops, "why": entry.stops}
-            found.append(Entry.model_validate(shared | rules | texts))
-    return found
-
-
 @cache
 def _code_digest() -> str:
     files = [file for pattern in _CODE for file in sorted(TOP.glob(pattern))]

@@ -1,11 +1,10 @@
-"""This module runs the history checker and the model checker in the browser's web worker.
+"""This module runs the history checker in the browser's web worker.
 
-Neither needs green threads, so they also work in browsers that cannot switch stacks.
+It needs no green threads, so it also works in browsers that cannot switch stacks.
 """
 
 import json
 import sys
-from argparse import Namespace
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -17,12 +16,7 @@ from app.viewer.__main__ import assessed_chapters
 from browser.runtime.textbook_report import textbook_report
 
 
-def judge(history: str, timeline: str) -> int:
-    """Check a history with the default options. See ``judge_with_options``."""
-    return judge_with_options(history, [], timeline)
-
-
-def judge_with_options(history: str, options: Sequence[str], timeline: str) -> int:
+def _judge(history: str, options: Sequence[str], timeline: str) -> int:
     """Check a history as ``k8s-zk-template judge`` does, and draw its timeline.
 
     Args:
@@ -45,7 +39,7 @@ def judge_with_options(history: str, options: Sequence[str], timeline: str) -> i
 
 
 def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
-    """Check a history for judge.html. The arguments and the result are those of ``judge_with_options``.
+    """Check a history for judge.html. The arguments and the result are those of ``_judge``.
 
     The page draws a history in the textbook's notation itself, so it gets a report instead of a timeline.
     """
@@ -56,7 +50,7 @@ def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
     except HistoryError:
         is_textbook = False  # the checker reports the error
     if not is_textbook:
-        return judge_with_options(history, options, timeline)
+        return _judge(history, options, timeline)
     status, assessment = checker.check_file([history, *options])
     if assessment is not None:
         report = textbook_report(
@@ -67,14 +61,3 @@ def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
         )
         js.outside.post({"report": json.dumps(report)})
     return status
-
-
-def orders(timeline: str) -> int:
-    """Model-check the protocols in small configurations. Return 0 if the result is "held", else 1.
-
-    Args:
-        timeline: The path to which the timeline is written.
-    """
-    from proof import model_check
-
-    return 0 if model_check.run(Namespace(steps=False, timeline=Path(timeline))) == "held" else 1

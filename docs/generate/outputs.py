@@ -18,7 +18,6 @@ from pathlib import Path
 from app.project.folders import TOP
 from docs.generate.verdicts import with_current_verdicts
 
-PAGE = TOP / "docs" / "guides" / "scripts-and-tours.md"
 SAMPLE = re.compile(
     r"(?P<before>(?:^<!-- output: (?P<command>[^\n]+?) -->\n+"
     r"|^```sh\n(?P<script>(?:\.venv/bin/)?python demo_\w+\.py --simulated [^\n]+)\n```\n\n)"

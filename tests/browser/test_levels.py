@@ -178,11 +178,6 @@ def test_a_position_is_a_win_exactly_if_it_meets_the_goal_as_worded(level, varia
         assert not (is_met and variant == "correct")
 
 
-def test_the_entry_of_a_merged_level_has_the_rules_that_its_address_opens():
-    (merged,) = [entry for entry in levels.entries() if entry.id == "epoch-check"]
-    assert merged.variants() == {"main": ENTRIES["old-primary"].variants()["correct"]}
-
-
 def test_no_checked_goal_has_been_reworded():
     assert set(GOALS) <= {entry.goal for entry in ENTRIES.values()}
 

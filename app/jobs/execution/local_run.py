@@ -7,7 +7,7 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -15,7 +15,7 @@ from typing import Any
 
 from app.jobs.execution.calls import Call, CallResult, Cut, Finish, Map, Reduce
 from app.jobs.execution.checksummed_files import EMPTY, ByteSlice
-from app.jobs.execution.contract import RULES, ContractError, check_ranges, ranges_of
+from app.jobs.execution.contract import ContractError, check_ranges
 from app.jobs.execution.forked_call import try_in_a_copy
 from app.jobs.execution.job_state import Snapshot, take_snapshot
 from app.jobs.job import Buffer, Job, Piece, Split
@@ -235,14 +235,3 @@ def _run(
     between_calls()
     split = Split([Piece(*piece) for piece in plan.pieces], plan.about, plan.in_source)
     return LocalRun(split, results, bytes(given.read()), out)
-
-
-def pieces(file: Path, split: Split) -> Iterator[memoryview]:
-    """Yield the bytes of each piece, verified as in the engine, and read-only like mapped memory."""
-    content = memoryview(file.read_bytes())
-    ranges = ranges_of(split, file)
-    if not ranges:
-        raise ContractError(RULES["pieces"])
-    check_ranges(file, ranges)
-    for offset, length, _ in ranges:
-        yield content[offset : offset + length]

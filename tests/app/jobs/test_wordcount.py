@@ -9,7 +9,7 @@ import pytest
 from hypothesis import assume, given, strategies as st
 
 from app.jobs import run_locally, wordcount
-from app.jobs.execution.local_run import pieces
+from app.jobs.execution.contract import check_ranges, ranges_of
 from app.jobs.job import Split, Unusable
 from app.jobs.wordcount import JOB, words
 from tests.commands import python
@@ -19,6 +19,13 @@ from tests.commands import python
 ALPHABET = "aBzéß漢語ไทй𝔘Ωא\u0301\ufeff\u00ad\u200d'’\"_-.,:։。1٣ \t\v\u202f\u3000\n\r\u2028"
 SCRIPTS = Path(__file__).parent / "scripts"  # texts, and what scripts/count.mjs counts in them
 TEXTS = st.text(st.sampled_from(ALPHABET), min_size=1, max_size=200)
+
+
+def pieces(file, split):
+    ranges, content = ranges_of(split, file), file.read_bytes()
+    assert ranges
+    check_ranges(file, ranges)
+    return [content[offset : offset + length] for offset, length, _ in ranges]
 
 
 def put(text, folder):
@@ -101,7 +108,7 @@ def test_counts_do_not_depend_on_the_split(tmp_path_factory, text, chunk_size, m
             assume("without a space" not in str(refused))
             raise
     assert counted(job_run) == Counter(words(text))
-    cut = [bytes(piece) for piece in pieces(path, job_run.split)]
+    cut = pieces(path, job_run.split)
     assert b"".join(cut) == path.read_bytes()
     assert all(len(piece) <= most_bytes and piece.count(b"\n") <= chunk_size for piece in cut)
     "".join(piece.decode() for piece in cut)  # each is text
@@ -111,7 +118,7 @@ def test_pieces_have_the_requested_lines_up_to_the_byte_limit(tmp_path, monkeypa
     monkeypatch.setattr(wordcount, "MAX_PIECE_BYTES", 100)
     path = put("a b c d e f g h\n" * 10 + "the last without an end", tmp_path)
     for chunk_size, lines in ((4, [4, 4, 2]), (1_000, [6, 4])):
-        cut = [bytes(piece) for piece in pieces(path, JOB.split(path, tmp_path / "array", chunk_size))]
+        cut = pieces(path, JOB.split(path, tmp_path / "array", chunk_size))
         assert [piece.count(b"\n") for piece in cut] == lines
 
 
@@ -122,7 +129,7 @@ def test_another_jobs_pieces_have_whole_lines(tmp_path_factory, lines, end, size
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(wordcount, "MAX_PIECE_BYTES", 16)
         split = Split(list(wordcount.cut_text(path, size)), {}, in_source=True)
-    found = [line for piece in pieces(path, split) for line in bytes(piece).decode().splitlines()]
+    found = [line for piece in pieces(path, split) for line in piece.decode().splitlines()]
     assert found == text.splitlines()
 
 
