@@ -22,12 +22,13 @@ from kazoo.handlers.eventlet import SequentialEventletHandler
 
 from app.zookeeper import client as zk
 from app.zookeeper.environment import current_environment
-from app.zookeeper.reconcile import Reconciler
+from app.zookeeper.reconcile import Reconciler, backoff_s
 from lab.pytest_plugin.servers import chosen_kind
 from tests import simulated_run
 
 NEVER_S = 3600.0
 _ATTEMPTS = 10
+_LONGEST_BACKOFF_S = 0.25
 
 
 def expire(client, hosts):
@@ -77,6 +78,17 @@ def _no_safety_net(request):
         patch.setattr("app.zookeeper.client.STEP_S", 15.0)  # a busy machine may take more than three seconds
         if uploads := sys.modules.get("app.mapreduce.uploads"):  # only the tests of the master import it
             patch.setattr(uploads, "_SWEEP_S", NEVER_S)
+        yield
+
+
+@pytest.fixture(autouse=True)
+def _short_backoff(request):
+    """Let a loop repeat a failed pass soon on real servers. In virtual time, a pause costs nothing."""
+    with pytest.MonkeyPatch.context() as patch:
+        if request.node.get_closest_marker("servers") and not current_environment().is_simulated:
+            patch.setattr(
+                "app.zookeeper.reconcile.backoff_s", lambda *given: min(backoff_s(*given), _LONGEST_BACKOFF_S)
+            )
         yield
 
 

@@ -213,7 +213,10 @@ def test_no_backup_is_recorded_before_the_primary_has_recovered(candidates):
     a = candidates.leader()
     note, a._note = a._note, Mock(side_effect=InDoubt("some is undecided"))
     b = candidates.start("b")
-    eventually(lambda: "join" in b.roles and a._note.call_count > 2)
+    seat = f"{paths.ELECTION}/{b.candidate.seat}"
+    eventually(lambda: zk.get(synced(a.client), seat, zk.Deadline(20))[1].version, what="b is ready")
+    attempts = a._note.call_count
+    eventually(lambda: "join" in b.roles and a._note.call_count > attempts + 2)
     assert candidates.epoch().backup is None
     a._note = note
     eventually(lambda: candidates.epoch().backup == "b")

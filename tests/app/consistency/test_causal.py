@@ -9,7 +9,7 @@ from app.concurrency import capture
 from app.consistency import causal
 from app.consistency.causal import NAIVE, REPLICAS, Behind, Client, Replica
 from app.errors import InDoubt, Refused
-from app.zookeeper import paths
+from app.zookeeper import client as zk, paths
 from tests.conftest import eventually
 
 pytestmark = pytest.mark.servers("any")
@@ -162,13 +162,15 @@ def test_concurrent_writes_at_one_replica_get_different_numbers(store):
     assert sorted(thread.wait().number for thread in threads) == [1, 2, 3]
 
 
-def test_a_replica_without_its_disk_serves_reads_and_refuses_writes(store):
+def test_a_replica_without_its_disk_serves_reads_and_refuses_writes(store, monkeypatch):
     client = Client()
     client.write(store[1], "a", "blue")
     store.wires[1, 1].down()
     eventlet.sleep(0.1)
-    with pytest.raises(Refused):
-        client.write(store[1], "a", "red")
+    with monkeypatch.context() as impatient:
+        impatient.setattr(zk, "STEP_S", 0.3)  # the write waits this long for the disk
+        with pytest.raises(Refused):
+            client.write(store[1], "a", "red")
     assert client.read(store[1], "a").value == "blue"
     assert store.converged((1, 0, 0)) == {"a": "blue"}
 

@@ -206,8 +206,9 @@ def test_a_guest_ends_when_the_runs_root_is_gone(worker):
     eventually(lambda: worker.disks() == [], what="no disk")
 
 
-def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(worker, demo, monkeypatch):
+def test_a_guest_ends_when_its_run_has_had_no_owner_for_a_while(worker, monkeypatch, request):
     monkeypatch.setattr(participation, "OWNERLESS_S", 1.0)
+    demo = request.getfixturevalue("demo")  # only now, because a new guest derives its timer from that limit
     demo.pod(RoleAssignment(kind="member", session_timeout_s=SESSION_S))
     assert worker.disks() == [demo.run.id]
     demo.run._heartbeat_thread.kill()  # the demo is dead
