@@ -48,7 +48,7 @@ class Api(ThreadingTCPServer):  # an HTTPServer looks up its host name, which ca
         self.allowed = {(resource, verb) for resource in rule["resources"] for verb in rule["verbs"]}
         self.folder = folder
         self._secure(address_in_certificate or address, kind)
-        self._thread = threading.Thread(target=self.serve_forever, daemon=True)
+        self._thread = threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True)  # stops soon
         self._thread.start()
 
     def handle_error(self, request, client_address):
