@@ -155,6 +155,18 @@ def test_the_expiry_passes_over_pages_that_another_program_uses(participants, mo
     assert [job_id for job_id in ids if past.find(job_id)] == ids[-1:]
 
 
+def test_the_expiry_of_transactions_keeps_another_programs_record(participants, monkeypatch):
+    monkeypatch.setattr(transactions, "KEEP_LAST", 0)
+    monkeypatch.setattr(transactions, "KEEP_S", -1)
+    a, _, primary, _ = participants.pair()
+    a.client.create(paths.outcome("mine"), b"committed", makepath=True)
+    primary.submit(new_id(), b"a payload")
+
+    transactions.delete_expired(a.client, primary.epoch)
+
+    assert a.client.get_children(paths.JOBS) == ["mine"]
+
+
 def test_retiring_a_job_starts_the_expiry_with_the_time_of_zookeeper(participants):
     """A master whose clock is ahead would otherwise delete records that a retry still needs."""
     a, _, primary, _ = participants.pair()
