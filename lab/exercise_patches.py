@@ -30,7 +30,7 @@ EXERCISES = {
 
 
 def module_patches(module: str) -> dict[str, Path]:
-    """Return the patches MODULE_NAME.patch next to a course module's demo, sorted by NAME."""
+    """Return the patches next to a course module's demo, by their names without the module's name."""
     found = scripts()[module].parent.glob(f"{module}_*.patch")
     return dict(sorted((patch.stem.removeprefix(f"{module}_"), patch) for patch in found))
 

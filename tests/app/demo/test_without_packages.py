@@ -19,6 +19,7 @@ STARTED = (
 )
 # An older Python must be able to parse these files to reach the version check.
 READ_FIRST = (
+    "app/exit_statuses.py",
     "app/__init__.py",
     "homework/__init__.py",
     "lab/__init__.py",
@@ -55,7 +56,7 @@ def test_an_older_python_is_refused_before_it_loads_any_other_module(package):
 
     assert process.returncode == USAGE
     loaded = [name for name in process.stdout.split() if name.partition(".")[0] in PACKAGES]
-    assert {*loaded} == {package, "app"}
+    assert {*loaded} == {package, "app", "app.exit_statuses"}
     assert_one_line(process.stderr, "Python 3.11", "3.9", "make demo PYTHON=")
 
 
