@@ -135,6 +135,7 @@ MADE = {
     "NAME_cases.py",
     "NAME_in_place.py",
     "NAME_MISTAKE.patch",
+    "MODULE_NAME.patch",
     "mutant.patch",
     "demo_hard.py",
     "lab/tab",  # for a user's own pages
