@@ -34,7 +34,13 @@ export function ignoreSecondClicks() {
   let latest;
   /** @type {Press | undefined} */
   let counted;
+  let beganOnButton = false;
   addEventListener("pointerdown", (event) => (latest = { event, control: repeatingControl(event.target) }), { capture: true });
+  addEventListener("mousedown", (event) => {
+    const isOnButton = event.target instanceof Element && event.target.closest("button") !== null;
+    if (event.detail < 2) beganOnButton = isOnButton;
+    else if (beganOnButton && !isOnButton && !latest?.control) event.preventDefault(); // it would select the text in the button's place
+  });
   addEventListener("click", (event) => {
     if (!latest || !event.detail) return; // a key's click has the detail 0
     if (isDouble(counted, latest, event.detail)) {

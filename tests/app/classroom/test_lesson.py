@@ -25,7 +25,7 @@ def test_a_silent_page_loses_its_lease_and_listeners_are_notified(tmp_path, monk
 
     assert not updates.get(timeout=10)
 
-    assert current.view == {"page": "0123abcd", "held": False, "asking": True, **PLACE}
+    assert current.view == {"page": "0123abcd", "held": False, "asking": True, "unfinished": False, **PLACE}
     current.move({"page": "4567cdef", **PLACE})
     current.close()
 
@@ -46,3 +46,8 @@ def test_a_renewal_does_not_undo_the_move_of_a_page_that_has_left_since(lesson):
     lesson.move({"page": "4567cdef", **PLACE, "away": True})
     with pytest.raises(BadRequest, match="another page"):
         lesson.move({"page": "0123abcd", "step": 0, "clicks": 0, "renew": True})
+
+
+def test_a_page_that_takes_control_learns_of_an_action_that_has_just_begun(lesson):
+    lesson.move({"page": "4567cdef", **PLACE, "unfinished": True})
+    assert lesson.move({"page": "0123abcd", **PLACE, "take": True})["unfinished"]

@@ -143,6 +143,75 @@ def test_a_reload_in_the_middle_of_a_step_continues_that_step(tab, cluster):
     cluster.settle()
 
 
+def begin_endless_action(tab, route):
+    """Press the step's next button, and leave its request to ``route`` unanswered."""
+    tab.page.route(route, lambda route: None, times=1)
+    with tab.page.expect_request(route):
+        tab.press("#lesson-do")
+
+
+@pytest.mark.parametrize(("step", "clicks", "route"), [(2, 0, "**/upload"), (6, 1, "**/bench/write")])
+def test_a_reload_during_a_write_says_that_the_step_starts_again(tab, step, clicks, route):
+    come_to(tab, step, clicks)
+    begin_endless_action(tab, route)
+
+    tab.page.reload()
+
+    tab.says("#lesson-words", "This step starts again")
+    assert tab.page.text_content("#lesson-do") == LESSON[step - 1]["do"][0]
+
+
+def test_a_reload_during_a_read_keeps_the_finished_actions(tab):
+    come_to(tab, 8, 2)
+    begin_endless_action(tab, "**/bench/read")
+
+    tab.page.reload()
+
+    tab.says("#lesson-title", "8 of 9")
+    assert tab.page.text_content("#lesson-do") == LESSON[7]["do"][2]
+    tab.press("#lesson-do")
+    did(tab)
+    assert phase(tab) == "result"
+
+
+def test_taking_control_during_a_write_says_that_the_step_starts_again(tab, tab_of):
+    come_to(tab, 6, 1)
+    other = tab_of()
+    other.press("#lesson-open")
+    begin_endless_action(tab, "**/bench/write")
+
+    other.press("#lesson-take")
+
+    other.says("#lesson-words", "This step starts again")
+    other.press("#lesson-do")
+    assert did(other).startswith("Predict: ")
+    assert other.page.text_content("#lesson-do") == LESSON[5]["do"][1]
+
+
+def explain(tab, cluster, step):
+    """Move the lesson to the explanation of a step, counted from 0, and let the tab watch it."""
+    position = {"page": PAGE, "step": step, "clicks": len(LESSON[step]["do"]) + 1, "take": True}
+    assert cluster.http.post(f"{cluster.master_url()}/lesson", json=position).status_code == 200
+    tab.page.set_viewport_size({"width": 1366, "height": 768})
+    tab.says("#lesson-words", "Another page controls the lesson", LESSON[step]["why"])
+
+
+def test_the_lesson_can_start_again_although_no_answer_was_chosen(instructor, cluster):
+    explain(instructor, cluster, len(LESSON) - 1)
+    go(instructor, "#lesson-take")
+
+    instructor.page.click("#lesson-restart")
+
+    instructor.says("#lesson-title", "1 of 9")
+
+
+def test_the_explained_votes_leave_the_panel_of_step_2_on_the_screen(instructor, cluster):
+    explain(instructor, cluster, 1)
+    instructor.page.wait_for_selector("#answers")
+
+    assert instructor.page.evaluate("document.querySelector('#strip').getBoundingClientRect().bottom") <= 768
+
+
 def test_the_master_crashes_as_planned_in_a_hidden_tab(tab, cluster):
     come_to(tab, 2, 0)
     tab.page.evaluate(HIDE)

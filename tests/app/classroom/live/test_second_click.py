@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.app.classroom.live.test_lesson_owner import vote
+from tests.app.classroom.live.test_lesson import did
+from tests.app.classroom.live.test_lesson_owner import explain, vote
 from tests.app.classroom.live.test_one_lesson import runs
 from tests.pointer import Pointer
 
@@ -105,3 +106,16 @@ def test_no_other_button_takes_the_place_of_show_the_votes_or_of_why(tab, cluste
     tab.page.wait_for_selector("#lesson[data-phase=result]")
     pointer.click().click()
     assert tab.page.get_attribute("#lesson", "data-phase") == "explanation"
+
+
+def test_a_second_click_on_take_control_or_repeat_hits_and_selects_nothing(tab, cluster):
+    runs(tab)
+    explain(tab, cluster, 3)
+    pointer = Pointer(tab.page)
+    for button in ("#lesson-take", "#lesson-repeat"):
+        pointer.aim(button).click()
+        tab.page.wait_for_selector(button, state="hidden")
+        assert not pointer.is_over("button, a")
+        pointer.click(350)
+        assert not tab.page.evaluate("getSelection().toString()")
+    did(tab)
