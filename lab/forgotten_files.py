@@ -7,11 +7,11 @@ from pathlib import Path
 
 from app.errors import BadSettingError
 from app.project.folders import TOP
-from lab.project_files import LIST, project_files, unlisted
+from lab.project_files import LIST, listed, project_files, unlisted
 
 # Instructors keep solutions and course modules in the top folder, in homework itself and in docs/examples.
 _SOURCE_FOLDERS = ("app", "browser", "docs", "homework/grading", "homework/instructor", "k8s", "lab", "proof")
-_LOADED_BY_NAME = (".js", ".css", ".html", ".svg", ".woff2", ".toml")
+_LOADED_BY_NAME = (".js", ".css", ".html", ".svg", ".png", ".woff2", ".toml", ".json")
 
 
 def require_complete(output: str, folders: Collection[str]) -> None:
@@ -24,14 +24,31 @@ def require_complete(output: str, folders: Collection[str]) -> None:
     Raises:
         BadSettingError: The list lacks such a file.
     """
-    for package in sorted({"app", "browser"} & {folder.partition("/")[0] for folder in folders}):
-        candidates = [name for name in unlisted([package]) if name.endswith(_LOADED_BY_NAME)]
+    for package in ("app", "browser", "homework/grading"):
+        is_used = package.partition("/")[0] in {folder.partition("/")[0] for folder in folders}
+        candidates = [name for name in unlisted([package]) if is_used and _may_be_loaded(name)]
         published = project_files([package]) if candidates else {}
-        users = [name for name in published if "/" in name and name.endswith((".py", *_LOADED_BY_NAME))]
+        users = [name for name in published if "/" in name and name.endswith((".py", ".js", ".css", ".html"))]
         for name in (name for name in candidates if name not in published):
-            mention = re.compile(rf"""["'/(]{re.escape(Path(name).name)}["')]""".encode())
-            if user := next((user for user in users if mention.search((TOP / user).read_bytes())), None):
+            if user := next((user for user in users if _loads(user, name)), None):
                 raise BadSettingError(f"{output} would lack {name}, which {user} needs: add it to {LIST}")
+
+
+def _may_be_loaded(name: str) -> bool:
+    """A file in a folder of its own that is named like a listed file is a backup, and not a new part."""
+    file, known = Path(name), [Path(entry) for entry in listed()]
+    has_namesake = file.name in {each.name for each in known}
+    is_backup = has_namesake and file.parent not in {each.parent for each in known}
+    return name.endswith(_LOADED_BY_NAME) and not is_backup
+
+
+def _loads(user: str, name: str) -> bool:
+    """Return whether the file ``user`` has the file ``name`` in a quoted path or in a URL."""
+    spellings = [Path(name).name]
+    if user == "app/viewer/assets.py" and name.startswith("app/viewer/"):  # it adds ".js" itself
+        spellings.append(Path(name).name.removesuffix(".js"))
+    pattern = rf"""["'/(]({"|".join(map(re.escape, spellings))})["')?#]"""
+    return re.search(pattern.encode(), (TOP / user).read_bytes()) is not None
 
 
 def main() -> int:

@@ -18,7 +18,13 @@ def scripts() -> dict[str, Path]:
 
 def lessons() -> dict[str, Path]:
     """Return the folder of each published module that has questions, by its name."""
-    return {name: folder for name, folder in course_modules.lessons().items() if name in scripts()}
+    lessons = course_modules.lessons().items()
+    return {name: folder for name, folder in lessons if name in scripts() and _has_public_questions(folder)}
+
+
+def _has_public_questions(folder: Path) -> bool:
+    """The questions beside a private demo may be that demo's."""
+    return is_listed(folder / "questions.toml") or all(map(is_listed, folder.glob("demo_*.py")))
 
 
 def assignments() -> list[str]:

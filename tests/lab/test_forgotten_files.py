@@ -3,13 +3,21 @@
 import pytest
 
 from app.errors import BadSettingError
-from lab import forgotten_files, project_files
+from browser.build import published
+from lab import course_modules, forgotten_files, project_files
 from lab.project_files import LIST, list_text
 
 PAGE = {
-    "app/web/static/page.js": 'import { Logs } from "./logs.js";',
-    "app/web/pages.py": 'load("vote.html")',
+    "app/web/static/page.js": 'import { Logs } from "./logs.js"; fetch("/static/names.json?v=2");',
+    "app/web/pages.py": 'load("vote.html"), load("page.js")',
+    "app/viewer/assets.py": 'MODULES = ("tabs",)',
+    "homework/grading/rubric.py": 'load("limits.toml")',
+    "demo_cache.py": "",
 }
+NEEDED = [
+    *("app/web/static/logs.js", "app/web/static/vote.html", "app/web/static/names.json"),
+    *("app/viewer/static/tabs.js", "homework/grading/limits.toml"),
+]
 
 
 @pytest.fixture
@@ -49,17 +57,40 @@ def test_lint_does_not_ask_to_publish_an_instructors_files(add):
     assert forgotten_files.main() == 0
 
 
-@pytest.mark.parametrize("name", ["app/web/static/logs.js", "app/web/static/vote.html"])
+@pytest.mark.parametrize("name", NEEDED)
 def test_an_output_that_would_miss_a_file_is_refused(add, name):
     add(name)
 
     with pytest.raises(BadSettingError, match=f"lack {name}"):
-        forgotten_files.require_complete("the handout", ["app"])
+        forgotten_files.require_complete("the handout", ["app", "homework"])
 
 
-def test_a_private_file_that_nothing_loads_stays_out_without_a_refusal(add):
-    add("app/web/static/my_logs.js")
+@pytest.mark.parametrize("name", ["app/web/static/my_logs.js", "app/web/static/old/page.js"])
+def test_a_private_file_that_nothing_loads_stays_out_without_a_refusal(add, name):
+    add(name)
 
     forgotten_files.require_complete("the handout", ["app"])
 
-    assert "app/web/static/my_logs.js" not in project_files.project_files()
+    assert name not in project_files.project_files()
+
+
+@pytest.mark.parametrize(("modules", "is_published"), [([], False), (["exam"], True)])
+def test_questions_beside_a_listed_demo_are_published_only_with_their_module(add, modules, is_published):
+    add("demo_exam.py", "questions.toml")
+
+    assert ("questions.toml" in project_files.project_files(modules=modules)) == is_published
+
+
+def test_the_site_has_no_questions_that_lie_beside_a_private_demo(add, tmp_path, monkeypatch):
+    add("demo_exam.py", "questions.toml")
+    demos = {name: tmp_path / f"demo_{name}.py" for name in ("cache", "exam")}
+    monkeypatch.setattr(course_modules, "scripts", lambda: demos)
+
+    assert (list(published.scripts()), published.lessons()) == (["cache"], {})
+
+
+def test_a_copy_of_a_job_is_not_published(add, tmp_path):
+    add("app/jobs/wordcount copy.py")
+    (tmp_path / "app/jobs/wordcount copy.py").write_text("from app.jobs.job import Job", encoding="utf-8")
+
+    assert "app/jobs/wordcount copy.py" not in project_files.project_files()
