@@ -171,7 +171,7 @@ def test_silence_counts_from_the_disconnect_not_from_the_expiry(place):
     run._silence._on_state(KazooState.SUSPENDED)
     eventlet.sleep(0.1)
     run._silence._on_state(KazooState.LOST)
-    assert run.silent_s >= 0.1
+    assert run.silent_s > 0.09  # the clock rounds
 
 
 def test_cut_during_the_opening_sweep_raises_unreachable(place, monkeypatch, link):
