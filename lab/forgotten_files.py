@@ -24,9 +24,12 @@ def require_complete(output: str, folders: Collection[str]) -> None:
     Raises:
         BadSettingError: The list lacks such a file.
     """
+    top_folders = {folder.partition("/")[0] for folder in folders}
     for package in ("app", "browser", "homework/grading"):
-        is_used = package.partition("/")[0] in {folder.partition("/")[0] for folder in folders}
-        candidates = [name for name in unlisted([package]) if is_used and _may_be_loaded(name)]
+        if package.partition("/")[0] not in top_folders:
+            continue
+        loadable = [name for name in unlisted([package]) if name.endswith(_LOADED_BY_NAME)]
+        candidates = [name for name in loadable if not _is_backup(name)]
         published = project_files([package]) if candidates else {}
         users = [name for name in published if "/" in name and name.endswith((".py", ".js", ".css", ".html"))]
         for name in (name for name in candidates if name not in published):
@@ -34,12 +37,11 @@ def require_complete(output: str, folders: Collection[str]) -> None:
                 raise BadSettingError(f"{output} would lack {name}, which {user} needs: add it to {LIST}")
 
 
-def _may_be_loaded(name: str) -> bool:
-    """A file in a folder of its own that is named like a listed file is a backup, and not a new part."""
+def _is_backup(name: str) -> bool:
+    """Return whether a file has the name of a listed file, and lies in a folder without listed files."""
     file, known = Path(name), [Path(entry) for entry in listed()]
     has_namesake = file.name in {each.name for each in known}
-    is_backup = has_namesake and file.parent not in {each.parent for each in known}
-    return name.endswith(_LOADED_BY_NAME) and not is_backup
+    return has_namesake and file.parent not in {each.parent for each in known}
 
 
 def _loads(user: str, name: str) -> bool:

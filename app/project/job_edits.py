@@ -17,7 +17,10 @@ def is_editable(file: str) -> bool:
 
 
 def ignore_bytecode() -> None:
-    """Compile editable modules anew. Python trusts a .pyc after an edit that keeps the size and second."""
+    """Compile each editable module from its source.
+
+    Python would use an old .pyc file after an edit that keeps the file's size and falls in the same second.
+    """
     get_usual_code = SourceFileLoader.get_code
 
     def get_code(loader: SourceFileLoader, name: str) -> CodeType | None:
