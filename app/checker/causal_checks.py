@@ -1,6 +1,7 @@
 """This module checks a history against the models that the causal protocol claims."""
 
 from collections.abc import Collection
+from dataclasses import replace
 
 from app.checker.check_all_models import Guarantee, iter_findings
 from app.checker.history import History, successful_reads, writes
@@ -36,7 +37,7 @@ def check_models(history: History, models: Collection[Guarantee] = CLAIMED_MODEL
         if name in models:
             witness = tuple(history.operations[index] for index in finding.indexes)
             outcome = "in doubt" if finding.verdict == "undecided" else finding.verdict
-            verdicts[name] = Verdict(outcome, finding.sentence, witness)
+            verdicts[name] = Verdict(outcome, finding.sentence, witness, evidence=finding.evidence)
     return {name: verdicts[name] for name in models}
 
 
@@ -48,7 +49,7 @@ def judge_causal(history: History, models: Collection[Guarantee] = CLAIMED_MODEL
     for outcome, wording in (("violated", "is violated"), ("in doubt", "is undecided")):
         for name, verdict in verdicts.items():
             if verdict.outcome == outcome:
-                return Verdict(verdict.outcome, f"{name} {wording}: {verdict.sentence}", verdict.witness)
+                return replace(verdict, sentence=f"{name} {wording}: {verdict.sentence}")
     count = pluralize(len(history.operations), "operation")
     if not models:
         return Verdict("held", f"no model was checked ({count})")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from app.checker.linearizability import check_register
 from app.checker.operation_descriptions import OperationFormatter, quoted
 from app.checker.success_rate import require_enough_successes
 from app.checker.verdict import Verdict, worst
@@ -48,3 +49,10 @@ def test_times_are_seconds_from_the_start_with_three_decimals():
     say = OperationFormatter(start_ns=10_000_000_000)
     assert say.describe_invocation(operation) == 'client-1 began to write "v1" at 0.500 s'
     assert say.describe_completion(operation) == 'client-1\'s write of "v1" had completed at 2.000 s'
+
+
+def test_a_headline_keeps_the_parentheses_in_a_value():
+    operations = [write("ada", "a (old)", 0, 1), write("ada", "b (new)", 2, 3), read("bo", "a (old)", 4, 5)]
+    verdict = check_register(operations)
+    assert '"b (new)" had completed' in verdict.headline
+    assert verdict.sentence == f"{verdict.headline} ({verdict.evidence})"
