@@ -106,7 +106,7 @@ def read_edn(text: str, *, unwrap: bool = False) -> Iterator[tuple[int, Any]]:
         HistoryError: The text is not valid EDN.
     """
     line, counted_to = 1, 0
-    for start, _, value in _values(text, unwrap):
+    for start, _, value in _values(text, unwrap, has_lines=True):
         line += text.count("\n", counted_to, start)
         counted_to = start
         yield line, value
@@ -124,15 +124,12 @@ def read_first(text: str) -> tuple[Any, str]:
     Raises:
         HistoryError: The text does not start with a value. The message has no line number.
     """
-    try:
-        for _, end, value in _values(text, unwrap=False):
-            return value, text[end:]
-    except HistoryError as error:
-        raise HistoryError(str(error).removeprefix("line 1: ")) from None
+    for _, end, value in _values(text, unwrap=False, has_lines=False):
+        return value, text[end:]
     raise HistoryError("the value is missing")
 
 
-def _values(text: str, unwrap: bool) -> Iterator[tuple[int, int, Any]]:  # noqa: C901
+def _values(text: str, unwrap: bool, has_lines: bool) -> Iterator[tuple[int, int, Any]]:  # noqa: C901
     """Yield where each value starts and ends, and the value. One loop, because it runs for every token."""
     atoms: dict[str, Any] = {}  # most tokens are the same few keywords
     enclosing: list[tuple[str, int, list[Any], list[str]]] = []
@@ -187,7 +184,8 @@ def _values(text: str, unwrap: bool) -> Iterator[tuple[int, int, Any]]:  # noqa:
         _require_no_prefix(prefixes)
     except (HistoryError, RecursionError) as error:  # many tags in many brackets nest too deeply to hash
         line = text.count("\n", 0, position) + 1
-        raise HistoryError(f"line {line}: not valid EDN: {error}") from None
+        place = f"line {line}: " if has_lines else ""
+        raise HistoryError(f"{place}not valid EDN: {error}") from None
 
 
 def _collection(opening: str, items: list[Any]) -> Any:

@@ -33,7 +33,7 @@ def hints_on_written_zero(
     """
     if recording.is_textbook:
         _require_one_start(history, recording)
-    elif verdict.outcome == "violated" and "--initial-value" not in verdict.sentence:
+    elif verdict.outcome == "violated":
         return _for_recorded_history(history, enough)
     return ()
 

@@ -40,12 +40,12 @@ def docker_backend() -> ModuleType:
     except ImportError as exc:
         if isinstance(exc, ModuleNotFoundError) and exc.name == "docker":
             remedy = packages_remedy("demo")
-            raise UnavailableError(f"the Python package docker is not installed: {remedy}") from exc
+            raise UnavailableError("the Python package docker is not installed", remedy) from exc
         # The obsolete package docker-py overwrites some of the SDK's files, so both must be removed.
         pip, requirements = f"{quoted_program(sys.executable)} -m pip", quoted(TOP / "requirements.txt")
         raise UnavailableError(
-            f"the Python package docker is damaged ({exc}), perhaps by docker-py: run "
-            f"`{pip} uninstall -y docker-py docker`, and then `{pip} install -r {requirements}`"
+            f"the Python package docker is damaged ({exc}), perhaps by docker-py",
+            f"run `{pip} uninstall -y docker-py docker`, and then `{pip} install -r {requirements}`",
         ) from exc
     return docker_backend
 
@@ -219,14 +219,14 @@ def start_ensemble(
     noun = f"{NUMBER_WORDS.get(servers, servers)} ZooKeeper {'server' if servers == 1 else 'servers'}"
     say(f"starting {noun}")
     reasons: list[str] = []
+    instead = ""  # only the causes; the full text is shown if no backend works, and by `make check`
     for name in BACKENDS if backend == "auto" else [backend]:
         try:
             ensemble = BACKENDS[name](servers, say, sleep)
         except (EnsembleError, OSError) as exc:
             reasons.append(f"{name}: {exc}")
+            instead += f" ({name}: {exc.cause if isinstance(exc, EnsembleError) else exc})"
             continue
-        # Shorten the reasons. The full text is shown if no backend works, and by `make check`.
-        instead = "".join(f" ({': '.join(reason.split(': ')[:2])})" for reason in reasons)
         say(f"started {noun} in {ensemble.place} on {ensemble.hosts}{instead}")
         return ensemble
     raise UnavailableError("; ".join(reasons))

@@ -57,7 +57,7 @@ def engine_errors(doing: str) -> Iterator[None]:
     try:
         yield
     except (DockerException, requests.RequestException) as exc:
-        raise EnsembleError(f"{doing}: {_one_line(exc)}") from exc
+        raise EnsembleError(doing, _one_line(exc)) from exc
 
 
 def connect(say: PrintLine = print_to_stderr) -> docker.DockerClient:
@@ -90,12 +90,12 @@ def connect(say: PrintLine = print_to_stderr) -> docker.DockerClient:
     except PermissionError as exc:
         remedy = "run `sudo usermod -aG docker $USER`, then log in again"
         raise UnavailableError(
-            f"you do not have permission to use the Docker engine at {url}: {remedy}"
+            f"you do not have permission to use the Docker engine at {url}", remedy
         ) from exc
     # The SDK's RequestException is an OSError. An invalid address raises ValueError.
     except (OSError, DockerException, ValueError) as exc:
         raise UnavailableError(
-            f"{elsewhere}no Docker engine responds at {url}: start Docker ({_one_line(exc)})"
+            f"{elsewhere}no Docker engine responds at {url}", f"start Docker ({_one_line(exc)})"
         ) from exc
     if elsewhere:
         say(f"{elsewhere}the local engine is used instead: {url}")
@@ -166,7 +166,7 @@ def ensure_image(engine: docker.DockerClient, image: str, say: PrintLine, sleep:
         sleep(0.1)
     if thread.is_alive() or failure:
         slow = f"the download timed out; run `docker pull {image}`, then try again"
-        raise UnavailableError(f"cannot pull {image}: {''.join(failure) or slow}")
+        raise UnavailableError(f"cannot pull {image}", "".join(failure) or slow)
 
 
 def _pull(engine: docker.DockerClient, image: str) -> None:
@@ -213,7 +213,7 @@ def network(engine: docker.DockerClient, run: str, name: str) -> Network:
             if "overlap" not in str(exc):
                 raise
     raise UnavailableError(
-        f"no free subnet in {ipaddress.ip_address(LAB_NETWORK)}/15: remove unused Docker networks"
+        f"no free subnet in {ipaddress.ip_address(LAB_NETWORK)}/15", "remove unused Docker networks"
     )
 
 

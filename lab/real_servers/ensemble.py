@@ -48,7 +48,16 @@ JVM_FLAGS = (
 
 
 class EnsembleError(Exception):
-    """An ensemble or one of its servers is not in the requested state. The message is one line."""
+    """An ensemble or one of its servers is not in the requested state. The message is one line.
+
+    Args:
+        cause: What went wrong, in a few words. It is kept as an attribute.
+        details: The rest of the message, such as a remedy.
+    """
+
+    def __init__(self, cause: str, details: str = "") -> None:
+        super().__init__(f"{cause}: {details}" if details else cause)
+        self.cause = cause
 
 
 class UnavailableError(EnsembleError):
@@ -250,7 +259,7 @@ class Ensemble:
             self._check_open()
             dead = any(answer.mode is None and server.ended() for server, answer in answers)
             if dead or time.monotonic() > deadline:
-                raise EnsembleError(_describe_unready(answers))
+                raise EnsembleError("the servers are not ready", _describe_unready(answers))
             sleep(0.1)
 
     def heal_all(self) -> None:
@@ -297,10 +306,7 @@ def _describe_unready(answers: list[tuple[Server, SrvrReply]]) -> str:
     worst = min(silent or [server for server, _ in answers], key=lambda server: not server.ended())
     log = [line for line in worst.log_tail().splitlines() if line.strip() and not line.startswith("\tat ")]
     state = "has exited" if worst.ended() else "is running"
-    return (
-        f"the servers are not ready: {replies}. Server {worst.index} {state}; end of its log: "
-        f"{' | '.join(log[-4:]) or 'empty'}"
-    )
+    return f"{replies}. Server {worst.index} {state}; end of its log: {' | '.join(log[-4:]) or 'empty'}"
 
 
 def free_ports(count: int) -> list[int]:

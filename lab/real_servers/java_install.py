@@ -74,15 +74,14 @@ def require_installation() -> Installation:
         return found
     if unfit := _unusable_reason():
         raise UnavailableError(
-            f"{unfit[0]} is not ZooKeeper {MIN_VERSION[0]}.{MIN_VERSION[1]} or newer: "
-            f"{_manual_install_hint()}"
+            f"{unfit[0]} is not ZooKeeper {MIN_VERSION[0]}.{MIN_VERSION[1]} or newer", _manual_install_hint()
         )
     if command := _apt_command():
         sudo = "" if os.geteuid() == 0 else "sudo "
         remedy = f"run `{sudo}apt-get update && {sudo}{command}`"
     else:
         remedy = "run `brew install zookeeper`" if shutil.which("brew") else _manual_install_hint()
-    raise UnavailableError(f"ZooKeeper or Java is not installed: {remedy}")
+    raise UnavailableError("ZooKeeper or Java is not installed", remedy)
 
 
 def find() -> Installation | None:
@@ -176,4 +175,4 @@ def _apt(command: list[str], sleep: Sleep) -> None:
         errors = log.read()
     if process.returncode != 0:
         last = errors.decode(errors="replace").strip().splitlines()[-1:] or ["no reason given"]
-        raise UnavailableError(f"`{' '.join(command)}` failed: {last[0]}")
+        raise UnavailableError(f"`{' '.join(command)}` failed", last[0])

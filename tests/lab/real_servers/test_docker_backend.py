@@ -162,10 +162,10 @@ def test_an_engine_that_ends_during_a_pull_is_reported_with_a_remedy(engine_fold
 
 
 def test_docker_error_is_shortened_when_java_works(monkeypatch):
-    why = 'cannot pull zookeeper:3.9: Get "https://registry/v2/": no such host'
+    why = "cannot pull zookeeper:3.9", 'Get "https://registry/v2/": no such host'
     java = Ensemble("java", "Java processes", [], lambda: None)
     monkeypatch.setattr(
-        backends, "BACKENDS", {"docker": Mock(side_effect=EnsembleError(why)), "java": lambda *_: java}
+        backends, "BACKENDS", {"docker": Mock(side_effect=EnsembleError(*why)), "java": lambda *_: java}
     )
     messages = []
     backends.start_ensemble(1, say=messages.append)
