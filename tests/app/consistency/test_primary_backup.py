@@ -1004,8 +1004,6 @@ def test_a_member_forgets_no_record_by_default(participants, monkeypatch):
     monkeypatch.setattr("app.consistency.engine.transactions.KEEP_LAST", 0)
     monkeypatch.setattr("app.consistency.engine.transactions.KEEP_S", 0.0)
     monkeypatch.setattr("app.consistency.engine.transactions.EXPIRE_EVERY", 1)
-    member = participants.member("a").member
-    participants.member("b")
-    eventually(lambda: member.primary and member.primary.epoch.backup)
+    member = participants.members("a", "b")[0].member
     member.primary.submit(job_id := new_id(), b"payload")
     assert member.primary.read(job_id) == b"payload"
