@@ -2,13 +2,9 @@
 
 from app.errors import AppError
 
-CANNOT_PREPARE = "this machine cannot prepare a simulated run"
-
 
 class PreparationError(AppError):
     """The machine has failed or was too slow, so there is no verdict on the code under test.
-
-    If a run's process failed before that code began, the message starts with ``CANNOT_PREPARE``.
 
     Attributes:
         consequence: What the error means for a grade.

@@ -210,7 +210,7 @@ def _run_demo(script: Path, timeline: Path | None) -> Run:
     import_module("lab.simulated.__main__").begin(1)
     output = StringIO()
     with redirect_stdout(output), own_streams():
-        options = ["--protocol", "full", "--simulated", "--seed", "1"]
+        options = ["--protocol", "full", "--simulated", "--seed", "1", "--json"]
         demo = replace(run_path(str(script))["DEMO"], failure_replay=timeline)
         status = import_module("app.demo.demo_run").run_demo(demo, options)
     return demo_outcome(status, output.getvalue())

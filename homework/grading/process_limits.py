@@ -4,6 +4,7 @@ The limits need a POSIX system. Elsewhere only the limit on elapsed time applies
 """
 
 import atexit
+import json
 import os
 import signal
 import sys
@@ -18,7 +19,6 @@ from app.os_support import IS_POSIX
 from app.project.subprocesses import signal_group
 
 RUN_LIMITS = "_HOMEWORK_LIMITS"  # the seconds of blocking and of CPU time in a simulation or a demo
-STOPPED = "The grader has stopped this run. "  # the reason follows
 _CHECKS = 60  # so many checks must find the submission blocked
 _IDLE_CPU_SHARE = 0.005
 _PR_SET_DUMPABLE = 4
@@ -129,7 +129,7 @@ class BlockingWatch:
 def limit_run(files: Callable[[], Collection[str]]) -> None:
     """Limit this process and its forks, if the grader has started it for a simulation or a demo.
 
-    At a limit, the reason goes to stderr, and all processes of the run end.
+    At a limit, the reason goes to stderr as JSON, and all processes of the run end.
 
     Args:
         files: Returns the paths of the submission's files.
@@ -139,7 +139,7 @@ def limit_run(files: Callable[[], Collection[str]]) -> None:
     blocked_s, cpu_s = map(float, os.environ[RUN_LIMITS].split())
 
     def stop(reason: str) -> None:
-        os.write(2, f"\n{STOPPED}{reason}\n".encode())
+        os.write(2, f"{json.dumps({'stopped': reason})}\n".encode())
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         signal_group(0, signal.SIGTERM)  # the grader has given the run a session of its own
         os._exit(1)

@@ -16,7 +16,7 @@ from tests.app.demo.playing import FIRST_IS_FAST, ROOT, RunningDemo, acts_in, de
 SMALL_LOAD = ("--operations", "12", "--clients", "3")
 KEYS = {
     "demo", "protocol", "verdict", "guarantee", "operations", "faults", "witness", "seed", "simulated",
-    "participants", "notes_verdict",
+    "participants", "notes_verdict", "sentence", "last_act",
 }  # fmt: skip
 
 

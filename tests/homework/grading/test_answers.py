@@ -28,6 +28,7 @@ from tests.app.demo.playing import processes_of
 from tests.commands import python
 from tests.conftest import ROOT, until
 from tests.homework import ANSWERS, case_failures, complaints, eventual_answers, first_complaint, handed_in
+from tests.homework.grading.reports import demo_report
 from tests.slow_cases import slow_if
 
 MISTAKES = [(name, title) for name, answers in ANSWERS.items() for title in answers.WRONG]
@@ -292,8 +293,9 @@ def test_round_trips_are_compared_with_the_reference(tmp_path):
 
 
 def test_an_inconclusive_demo_is_reported_with_its_last_act(tmp_path, monkeypatch):
-    output = "Act 1: one\nAct 2: two writers\n  ada writes\nVERDICT in doubt: too few\n  hard in doubt\n"
+    output = demo_report("in doubt", "too few", "Act 2: two writers")
     monkeypatch.setattr(isolated_run, "run_isolated", lambda *words, **_: (4, output))
     assert (
-        isolated_run.run_demo("register", tmp_path).failure == "Act 2: two writers: VERDICT in doubt: too few"
+        isolated_run.run_demo("register", tmp_path).failure
+        == "Act 2: two writers: VERDICT in doubt: too few; simulated"
     )

@@ -43,4 +43,4 @@ def test_a_solutions_exception_in_a_catch_all_is_a_crash(tmp_path):
 
 
 def test_a_demo_that_exits_before_its_verdict_has_failed():
-    assert "before its verdict" in demo_outcome(0, "Act 1: two doors\n").failure
+    assert "before its verdict" in demo_outcome(0, "Act 1: two doors\nVERDICT held: printed\n").failure

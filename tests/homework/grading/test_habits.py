@@ -25,6 +25,7 @@ from homework.instructor.gradescope import reports
 from lab.patched_copies import copy_source_tree
 from tests.commands import python
 from tests.homework import eventual_answers, handed_in
+from tests.homework.grading.reports import demo_report
 from tests.homework.habits import REPORT, STREAMS, with_habits
 
 NOBODY = 65534
@@ -201,12 +202,12 @@ def test_a_printed_report_does_not_pass_the_simulation(tmp_path):
     assert run_simulation("eventual", tmp_path / "copy", 1, None).failure
 
 
-@pytest.mark.parametrize("output", ["...VERDICT violated: stale", "VERDICT violated: stale\nVERDICT held: x"])
+@pytest.mark.parametrize("output", ["...{}", "{}\nVERDICT held: x", '{}\n{{"demo": 1}}', '{}\n{{"demo": x}}'])
 def test_printed_text_does_not_hide_a_violation_in_the_demo(output):
-    run = demo_outcome(1, output)
-    assert (run.failure, run.is_violation) == ("VERDICT violated: stale", True)
+    run = demo_outcome(1, output.format(demo_report("violated", "stale")))
+    assert (run.failure, run.is_violation) == ("VERDICT violated: stale; simulated", True)
 
 
 def test_a_printed_verdict_does_not_turn_a_crash_into_a_violation():
-    run = demo_outcome(2, "VERDICT violated: mine\nKeyError: 3")
+    run = demo_outcome(2, f"{demo_report('violated', 'mine')}\nKeyError: 3")
     assert (run.failure, run.is_violation) == ("KeyError: 3", False)

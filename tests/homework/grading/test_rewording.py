@@ -8,6 +8,7 @@ from app.exit_statuses import HELD, IN_DOUBT, VIOLATED
 from homework.grading import isolated_run
 from tests.commands import python
 from tests.homework import pair_answers, quorum_answers
+from tests.homework.grading.reports import demo_report
 
 UNSAFE = {
     "quorum": f"{quorum_answers.RIGHT}\ndef needs_write_back(answers, w): return False\n",
@@ -34,7 +35,7 @@ search._ATTACKS["quorum"] = search._ATTACKS["quorum"][:1]
 create = Verdict.__init__
 for _ in range(2):
     print(json.dumps(search.shortest("quorum", pathlib.Path(sys.argv[2]), quick=True).splitlines()))
-    Verdict.__init__ = lambda self, outcome, sentence, witness=(): create(self, outcome, "reworded", witness)
+    Verdict.__init__ = lambda self, outcome, sentence, witness=(), **_: create(self, outcome, "new", witness)
 """
 
 
@@ -75,5 +76,5 @@ def test_a_report_on_no_workload_does_not_pass(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("sentence", ["", "no violation was found", "violated (a stale read)"])
 def test_a_demo_is_graded_whatever_its_explanation_says(sentence):
-    assert isolated_run.demo_outcome(HELD, f"VERDICT held: {sentence}") == isolated_run.Run()
-    assert isolated_run.demo_outcome(VIOLATED, f"VERDICT violated: {sentence}").is_violation
+    assert isolated_run.demo_outcome(HELD, demo_report("held", sentence)) == isolated_run.Run()
+    assert isolated_run.demo_outcome(VIOLATED, demo_report("violated", sentence)).is_violation
