@@ -88,6 +88,12 @@ class DiskError(OSError, GreenletExit):
 
 
 @pytest.fixture
+def second(pytestconfig):
+    """The unit of the waits. It is shorter on the servers that pytest starts, which grant short sessions."""
+    return 0.25 if pytestconfig.getoption("zookeeper") in ("container", "java") else 1
+
+
+@pytest.fixture
 def backup(zookeeper, tmp_path):
     return Backup(zookeeper.client("backup"), tmp_path / "backup")
 
@@ -101,6 +107,12 @@ def primary(zookeeper, tmp_path):
 def long_timeout(monkeypatch):
     """A write that must succeed needs time for a reconnect, and for a busy machine."""
     monkeypatch.setattr(script, "ACK_TIMEOUT_S", 30)
+
+
+@pytest.fixture
+def short_timeout(monkeypatch, second):
+    """A write that may be aborted need not wait long."""
+    monkeypatch.setattr(script, "ACK_TIMEOUT_S", script.ACK_TIMEOUT_S * second)
 
 
 class FsyncActions(dict):
@@ -255,7 +267,7 @@ def test_a_successful_write_is_on_both_disks(primary, backup, long_timeout):
 
 
 @pytest.mark.zookeeper(seeds=1)
-def test_the_outcome_of_an_aborted_write_exists_at_the_answer(primary):
+def test_the_outcome_of_an_aborted_write_exists_at_the_answer(primary, short_timeout):
     answer = primary.master_synchronous_write(b"order")
 
     znodes = primary.zk.get_children(f"/jobs/{answer['job_id']}")
@@ -323,7 +335,7 @@ def test_a_request_that_is_lost_before_it_has_an_effect_is_repeated(primary, bac
     assert_succeeded(answer, b"order", primary, backup)
 
 
-def test_a_write_with_a_late_backup_is_aborted_and_leaves_no_copy(zookeeper, primary, backup):
+def test_a_write_with_a_late_backup_is_aborted_and_leaves_no_copy(zookeeper, primary, backup, short_timeout):
     zookeeper.cut(backup.zk)
     answer = primary.master_synchronous_write(b"order")
     assert_aborted(answer, "the backup is cut off")
@@ -335,7 +347,7 @@ def test_a_write_with_a_late_backup_is_aborted_and_leaves_no_copy(zookeeper, pri
     assert_disks_agree_in_the_end(answer, b"order", primary, backup)
 
 
-def test_a_primary_may_start_before_any_backup(primary):
+def test_a_primary_may_start_before_any_backup(primary, short_timeout):
     answer = primary.master_synchronous_write(b"order")
 
     assert_aborted(answer, "no backup has ever run")
@@ -358,7 +370,9 @@ def test_a_restarted_backup_acknowledges_a_job_that_is_waiting(zookeeper, primar
     assert_succeeded(answer, b"order", primary, backup)
 
 
-def test_a_restarted_backup_deletes_a_copy_that_was_aborted_meanwhile(zookeeper, primary, tmp_path):
+def test_a_restarted_backup_deletes_a_copy_that_was_aborted_meanwhile(
+    zookeeper, primary, tmp_path, short_timeout
+):
     answer = primary.master_synchronous_write(b"order")
     assert_aborted(answer, "the backup is down")
     (tmp_path / "backup").mkdir()
@@ -804,7 +818,9 @@ def test_job_ids_do_not_collide(primary, monkeypatch):
 
 
 @pytest.mark.zookeeper(seeds=8, limit_s=600)
-def test_the_disks_agree_with_every_answer_under_random_faults(zookeeper, primary, backup):
+def test_the_disks_agree_with_every_answer_under_random_faults(zookeeper, tmp_path, second, short_timeout):
+    primary = Primary(zookeeper.client("primary", timeout=4 * second), tmp_path / "primary")
+    backup = Backup(zookeeper.client("backup", timeout=4 * second), tmp_path / "backup")
     answers = []
 
     def write_orders(user):
@@ -812,7 +828,7 @@ def test_the_disks_agree_with_every_answer_under_random_faults(zookeeper, primar
             payload = f"order-{user}{number}".encode()
             if answer := write(primary, backup, payload):  # a write that is in doubt promises nothing
                 answers.append((answer, payload))
-            eventlet.sleep(random.uniform(0, 0.5))
+            eventlet.sleep(random.uniform(0, second / 2))
 
     with zookeeper.random_faults():
         zookeeper.run(*(partial(write_orders, user) for user in "abc"))

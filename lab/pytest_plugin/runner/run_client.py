@@ -124,6 +124,7 @@ class RunClient:
         arguments = [str(word) for word in self._config.invocation_params.args if word != "--"]
         if self._config.pluginmanager.has_plugin("_cov"):  # it would erase the data of this process
             arguments.append("--no-cov")
+        kind = servers.server_kind(self._config) if hosts else "simulated"
         self._send(
             {
                 "arguments": arguments,
@@ -131,6 +132,7 @@ class RunClient:
                 "folder": folder,
                 "path": list(map(str, sys.path)),
                 "hosts": hosts,
+                "zookeeper": None if kind == "ZK_HOSTS" else kind,
                 "hash_seed": os.environ.get("PYTHONHASHSEED", ""),
                 "has_safe_path": bool(os.environ.get("PYTHONSAFEPATH")),
                 "coverage": measured_lines.current_options(),

@@ -46,7 +46,7 @@ _NEUTRAL_OPTIONS = {
     "reruns": None,  # with any number, pytest-rerunfailures reports a failure only after the teardown
     "dist": "no",
     "log_file": os.devnull,
-    "zookeeper": "simulated",
+    "zookeeper": "simulated",  # until the tests run, so that the servers are not checked a second time
     "zookeeper_processes": "imitated",
 }
 # pytest-randomly would replace the run's seed with its own, and we record the exceptions of threads.
@@ -157,6 +157,7 @@ class _RunServer:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> NoReturn:
         try:
+            session.config.option.zookeeper = self.settings["zookeeper"]
             self._imported.retire(self._failures.refuse)
             self._blocking.handlers.clear()
             faulthandler.cancel_dump_traceback_later()
