@@ -29,6 +29,7 @@ from tests import simulated_run
 NEVER_S = 3600.0
 _ATTEMPTS = 10
 _LONGEST_BACKOFF_S = 0.25
+_LONGEST_RECONNECT_DELAY_S = 0.05
 
 
 def expire(client, hosts):
@@ -83,12 +84,13 @@ def _no_safety_net(request):
 
 @pytest.fixture(autouse=True)
 def _short_backoff(request):
-    """Let a loop repeat a failed pass soon on real servers. In virtual time, a pause costs nothing."""
+    """Repeat a failed pass or connection soon on real servers. In virtual time, a pause costs nothing."""
     with pytest.MonkeyPatch.context() as patch:
         if request.node.get_closest_marker("servers") and not current_environment().is_simulated:
             patch.setattr(
                 "app.zookeeper.reconcile.backoff_s", lambda *given: min(backoff_s(*given), _LONGEST_BACKOFF_S)
             )
+            patch.setattr(zk, "_RECONNECT_DELAY_S", _LONGEST_RECONNECT_DELAY_S)
         yield
 
 

@@ -32,7 +32,7 @@ from app.harness.operation_recording import OPERATION_ERRORS, recorded_write
 from app.harness.run_root import remove_tree
 from app.zookeeper import client as zk, paths
 from tests.conftest import SESSION_S, STEADY_SESSION_S, eventually, follower_of, leader_of, synced
-from tests.protocol_fixtures import NEVER_S, cut
+from tests.protocol_fixtures import NEVER_S, cut, expire
 
 SOON_S = 0.1
 pytestmark = [pytest.mark.servers("any"), pytest.mark.usefixtures("no_trouble")]
@@ -88,14 +88,16 @@ def record_calls(client, *names):
     return noted.method_calls
 
 
-def cut_before_a_write(monkeypatch, publisher, link, *, requests):
-    """Cut the link just before the publisher's next write."""
+def cut_before_a_write(monkeypatch, publisher, link, *, requests, left_s=None):
+    """Cut the link just before the publisher's next write. ``left_s`` is the time that it still has then."""
     write = eventual._write
 
     def write_into_a_cut_link(*arguments):
         zk.wait(publisher.exists_async(paths.CONFIG), zk.Deadline(20))  # the connection is there
         monkeypatch.setattr(eventual, "_write", write)
         link.cut(requests=requests)
+        if left_s is not None:
+            arguments[-1]._at = time.monotonic() + left_s  # the publisher's deadline
         return write(*arguments)
 
     monkeypatch.setattr(eventual, "_write", write_into_a_cut_link)
@@ -270,6 +272,7 @@ def test_a_change_made_while_cut_off_is_found_by_the_watch_alone(place, monkeypa
     with cut(link):
         published = publish(client, {"chunk_size": 5})
         if expired:
+            expire(subscriber._client, place.hosts)
             eventually(lambda: not announced_version(client))
     eventually_holds(subscriber, published)
 
@@ -318,6 +321,7 @@ def test_replica_announces_its_version_again_after_session_expiry(place, link, c
     version = publish(client, {"chunk_size": 5}).mzxid
     former = eventually(lambda: (found := announced_version(client)) and found[0] == version and found)
     with cut(link):
+        expire(subscriber._client, place.hosts)
         eventually(lambda: announced_version(client) is None)
     again = eventually(lambda: announced_version(client))
     assert again == (version, zk.session_id(subscriber._client))
@@ -481,6 +485,8 @@ def test_publisher_cut_off_during_its_write_publishes_exactly_once(place, monkey
             eventually(lambda: not publisher.connected)
         elif patience == "until the session is over":
             link.cut()  # requests that pass keep it alive
+            eventually(lambda: not publisher.connected)
+            expire(publisher, place.hosts)
             eventually(lambda: not zk.wait(watching.exists_async("/nodes/publisher"), zk.Deadline(20)))
         assert not publishing.dead
     finally:
@@ -502,10 +508,10 @@ def test_publish_with_a_lost_reply_is_in_doubt_although_applied(place, monkeypat
     publisher = place.client(link, STEADY_SESSION_S)  # it must not be lost before the write is sent
     publish(watching, {"x": 0})
     place.all_servers_know()  # otherwise the write expects an outdated version and fails
-    cut_before_a_write(monkeypatch, publisher, link, requests=False)
+    cut_before_a_write(monkeypatch, publisher, link, requests=False, left_s=0.3)
     try:
         with pytest.raises(InDoubt) as doubt:
-            publish(publisher, {"x": 1}, timeout_s=4)
+            publish(publisher, {"x": 1}, timeout_s=30)
         assert doubt.value.ask_again == {"x": 1}
         assert len(str(doubt.value).splitlines()) == 1
         eventually(lambda: stored_config(watching)[0]["x"] == 1)

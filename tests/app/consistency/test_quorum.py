@@ -312,7 +312,7 @@ def test_operations_wait_out_a_short_network_outage(participants):
 def test_a_slow_replica_is_not_waited_for(participants, replicas):
     goes_on = eventlet.event.Event()
     replicas.before_store = lambda index: goes_on.wait(timeout=30.0) if index == 5 else None
-    participants.links[5].slow(2.0)
+    participants.links[5].slow(0.5)
     participants.register(replicas).write(b"v1")
     assert participants.register(choose=FixedOrderRandom(5, 1, 2)).read().value == b"v1"
     assert 5 not in replicas.answered, "both have returned before it answered"

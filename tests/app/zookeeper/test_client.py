@@ -14,7 +14,7 @@ from app.errors import Refused, Unreachable
 from app.zookeeper import client as zk
 from tests.app.zookeeper.test_link import Server
 from tests.conftest import SESSION_S, STEADY_SESSION_S, descriptors, eventually, nobody_listens, synced
-from tests.protocol_fixtures import cut
+from tests.protocol_fixtures import cut, expire
 
 DEADLINE_S = 1.0
 # The slack on top of a deadline, for a busy machine and for closing the client.
@@ -135,6 +135,7 @@ def test_request_pending_at_session_expiry_raises_no_reply(place, link, watching
     eventually(lambda: zk.wait(watching.exists_async("/nodes/x"), zk.Deadline(20)))
     with cut(link):
         result = client.create_async("/nodes/never")
+        expire(client, place.hosts)
         eventually(lambda: not zk.wait(watching.exists_async("/nodes/x"), zk.Deadline(20)))
     with pytest.raises(zk.NO_REPLY):
         zk.wait(result, zk.Deadline(20))

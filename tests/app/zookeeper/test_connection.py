@@ -51,7 +51,8 @@ def test_select_reports_ready_sockets_yields_and_times_out():
             assert Handler().select([ours], [], [], 60.0) == ([ours], [], [])
 
 
-def test_the_pause_between_retries_is_capped():
+def test_the_pause_between_retries_is_capped(monkeypatch):
+    monkeypatch.setattr("app.zookeeper.kazoo_workarounds._RETRY_S", 0.01)
     with eventlet.Timeout(20):
         Handler().sleep_func(3600.0)
 

@@ -377,8 +377,8 @@ def test_copy_without_a_record_is_deleted_after_a_day(place, tmp_path, monkeypat
     sweeper._sweep()
     assert copy.exists()
     assert not any((tmp_path / "shared" / "uploads").iterdir()), "nobody would remove it there"
-    monkeypatch.setattr(uploads, "_UNKNOWN_FOR_S", 0.5)
-    eventlet.sleep(1)
+    monkeypatch.setattr(uploads, "_UNKNOWN_FOR_S", 0.05)
+    eventlet.sleep(0.1)
     sweeper._sweep()
     assert not copy.exists()
 
