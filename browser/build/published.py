@@ -8,7 +8,7 @@ from pathlib import Path
 
 from homework.grading import isolated_run
 from lab import course_modules
-from lab.project_files import is_listed
+from lab.project_files import is_listed, project_files
 
 
 def scripts() -> dict[str, Path]:
@@ -18,13 +18,9 @@ def scripts() -> dict[str, Path]:
 
 def lessons() -> dict[str, Path]:
     """Return the folder of each published module that has questions, by its name."""
-    lessons = course_modules.lessons().items()
-    return {name: folder for name, folder in lessons if name in scripts() and _has_public_questions(folder)}
-
-
-def _has_public_questions(folder: Path) -> bool:
-    """The questions beside a private demo may be that demo's."""
-    return is_listed(folder / "questions.toml") or all(map(is_listed, folder.glob("demo_*.py")))
+    files = project_files().values()
+    public = {name: folder for name, folder in course_modules.lessons().items() if name in scripts()}
+    return {name: folder for name, folder in public.items() if folder / "questions.toml" in files}
 
 
 def assignments() -> list[str]:
