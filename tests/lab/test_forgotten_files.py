@@ -12,12 +12,21 @@ PAGE = {
     "app/web/pages.py": 'load("vote.html"), load("page.js")',
     "app/viewer/assets.py": 'MODULES = ("tabs",)',
     "homework/grading/rubric.py": 'load("limits.toml")',
+    "homework/grading/grader.py": 'run("homework.grading.runner"), import_module(f"{__package__}.extra")',
+    "lab/exercise_patches.py": 'EXERCISES = {"ack_first": "quorum"}',
     "demo_cache.py": "",
 }
 NEEDED = [
     *("app/web/static/logs.js", "app/web/static/vote.html", "app/web/static/names.json"),
     *("app/viewer/static/tabs.js", "homework/grading/limits.toml"),
+    *("homework/grading/runner.py", "homework/grading/extra.py", "homework/grading/quorum_in_place.py"),
+    "docs/exercises/ack_first.patch",
 ]
+PRIVATE = [
+    *("app/web/static/my_logs.js", "app/web/static/old/page.js", "app/runner.py"),
+    *("homework/grading/exam_cases.py", "homework/grading/quorum.py", "docs/exercises/exam.patch"),
+]
+FOLDERS = ["app", "docs", "homework", "lab"]
 
 
 @pytest.fixture
@@ -30,8 +39,7 @@ def add(tmp_path, monkeypatch):
             (tmp_path / name).write_text(text, encoding="utf-8")
 
     write(PAGE | {LIST: list_text([*PAGE, LIST])})
-    for module in (forgotten_files, project_files):
-        monkeypatch.setattr(module, "TOP", tmp_path)
+    monkeypatch.setattr(project_files, "TOP", tmp_path)
     monkeypatch.setattr(project_files, "EXAMPLES", tmp_path / "docs" / "examples")
     return lambda *names: write(dict.fromkeys(names, ""))
 
@@ -62,14 +70,14 @@ def test_an_output_that_would_miss_a_file_is_refused(add, name):
     add(name)
 
     with pytest.raises(BadSettingError, match=f"lack {name}"):
-        forgotten_files.require_complete("the handout", ["app", "homework"])
+        forgotten_files.require_complete("the handout", FOLDERS)
 
 
-@pytest.mark.parametrize("name", ["app/web/static/my_logs.js", "app/web/static/old/page.js"])
+@pytest.mark.parametrize("name", PRIVATE)
 def test_a_private_file_that_nothing_loads_stays_out_without_a_refusal(add, name):
     add(name)
 
-    forgotten_files.require_complete("the handout", ["app"])
+    forgotten_files.require_complete("the handout", FOLDERS)
 
     assert name not in project_files.project_files()
 
