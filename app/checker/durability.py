@@ -38,8 +38,8 @@ def _lost_writes(operations: Sequence[Operation], say: OperationFormatter) -> It
             if write.precedes(read) and read.value != write.value:
                 found = "nothing" if read.value is None else quoted(read.value)
                 response = f"{say.describe_response(write)} that {quoted(write.key)} is stored"
-                late = say.at(read.invoked_ns)
-                yield violated(f"{response}, yet {read.process} found {found} there {late}", write, read)
+                later = say.timed(f"{read.process} found {found} there", read.invoked_ns)
+                yield violated(f"{response}, yet {later}", write, read)
 
 
 def _aborted_but_stored(operations: Sequence[Operation], say: OperationFormatter) -> Iterator[Verdict]:
@@ -57,8 +57,8 @@ def _aborted_but_stored(operations: Sequence[Operation], say: OperationFormatter
                 continue
             if was_stored or all(map(read.precedes, later)):
                 response = f"{say.describe_response(refused)} that {quoted(refused.key)} was not stored"
-                late = say.at(read.invoked_ns)
-                yield violated(f"{response}, yet {read.process} had it {late}", refused, read)
+                had = say.timed(f"{read.process} had it", read.invoked_ns)
+                yield violated(f"{response}, yet {had}", refused, read)
 
 
 def _invented_values(operations: Sequence[Operation], say: OperationFormatter) -> Iterator[Verdict]:

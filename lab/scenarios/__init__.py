@@ -11,6 +11,7 @@ links             Connections that hold their messages.
 facts             The lines of the output, with the data behind them.
 world             The processes, links, servers and history of one game, as a protocol sees them.
 protocol          What a protocol must provide so that it can be played.
+notations         How a verdict gives times: in moves, or not at all.
 game_world        Joins a world to its protocol: delivers messages, begins operations and checks the history.
 shared_moves      The moves that all protocols share.
 protocols         One module for each built-in protocol: its participants, its messages and its checker.

@@ -4,7 +4,6 @@ A frame depends on the position and the last moves, and never on the number of a
 that lead to the same position therefore give the same picture. browser/static/board.js has the same types.
 """
 
-import re
 from collections.abc import Iterable
 from typing import Any, TypeAlias
 
@@ -44,18 +43,10 @@ def frame(game: Game, *, moves: int = 1, round_trips: bool = False) -> Frame:
         "said": [str(fact) for fact in facts if fact.kind != "delivered"],
         "initially": [f"{one.key} = {one.value}" for one in operations if _is_initial(one)],
         "history": _history(world, [one for one in operations if not _is_initial(one)], game),
-        "verdict": {
-            "outcome": position.verdict.outcome,
-            "sentence": _for_the_board(position.untimed_sentence),
-        },
+        "verdict": {"outcome": position.verdict.outcome, "sentence": position.board_sentence},
         "failed": position.has_failed,
         "actions": [],
     }
-
-
-def _for_the_board(sentence: str) -> str:
-    """Spell null as NIL, as the board's history does."""
-    return re.sub(r'(?<!")\bnull\b(?!")', "NIL", sentence)
 
 
 def _cards(game: Game) -> Iterable[Card]:

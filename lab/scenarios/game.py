@@ -1,14 +1,12 @@
 """This module provides the game: moves, undo, and the verdict after each move. It does no input or output."""
 
 import linecache
-import re
 from collections.abc import Container, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Self
 
-from app.checker.history import History, successful_reads
-from app.checker.operation_descriptions import TIME_PHRASE, OperationFormatter, without_times
+from app.checker.history import History
 from app.checker.verdict import Verdict
 from app.trace import hooks
 from app.trace.format import Trace
@@ -24,7 +22,7 @@ from lab.scenarios.sandbox import Sandbox
 from lab.scenarios.scenario_file import MAX_MOVES
 from lab.scenarios.shared_moves import Move
 from lab.scenarios.solution import Solution
-from lab.scenarios.world import SECOND_NS, describe_error
+from lab.scenarios.world import describe_error
 
 _CODE_ERRORS = (Exception, NeverEnds, SystemExit)
 
@@ -38,7 +36,7 @@ class Step:
         events: The messages that it delivered and the operations that it ended, in order.
         state: What each replica holds afterwards.
         verdict: The verdict on the game so far.
-        untimed_sentence: The verdict's sentence without the moves in which its operations happened.
+        board_sentence: The verdict's sentence for the board. It names no move unless it is "held".
         has_failed: Whether the protocol's code raised an exception or never ended. The game cannot go on.
         unfinished: What the process waits for, if the move began or timed out an operation that goes on.
     """
@@ -47,7 +45,7 @@ class Step:
     events: tuple[str, ...]
     state: Mapping[str, str]
     verdict: Verdict
-    untimed_sentence: str
+    board_sentence: str
     has_failed: bool = False
     unfinished: str = ""
     facts: tuple[Fact, ...] = field(default=(), repr=False, compare=False)  # the events, as data
@@ -203,7 +201,7 @@ class Game:
                 if hooks.tracer is not None:
                     hooks.tracer.add("act", title="The moves")
                 self._examples = shared_moves.examples(self.world)
-                self.start = Step("", (), self.world.protocol.state(), *self._check())
+                self.start = Step("", (), self.world.protocol.state(), *self.world.check())
         except _CODE_ERRORS as error:
             self.close()
             if isinstance(error, ScenarioError):
@@ -223,7 +221,7 @@ class Game:
                 world.begin_move(len(self.steps) + 1)
                 shared_moves.make_move(world, move)
                 if not errors:
-                    verdict, untimed = self._check()
+                    verdict, for_board = world.check()
                     state = world.protocol.state()
         except BadMove:
             raise
@@ -233,16 +231,10 @@ class Game:
             problem = describe_error(errors[0], self._solution)
             world.say(problem)
             failed = Verdict("in doubt", f"move {len(self.steps) + 1} could not be finished: {problem}")
-            verdict, untimed = (failed, failed.sentence) if world.violation is None else self._check()
+            verdict, for_board = world.violation or (failed, failed.sentence)
         facts = tuple(world.facts)
         unfinished = "" if errors else world.unfinished
-        return Step(move, tuple(map(str, facts)), state, verdict, untimed, bool(errors), unfinished, facts)
-
-    def _check(self) -> tuple[Verdict, str]:
-        """Return the verdict with moves in place of its times, and its sentence with neither."""
-        verdict = self.world.check()
-        in_moves = replace(verdict, sentence=_in_moves(verdict, self.history().start_ns))
-        return in_moves, without_times(verdict.sentence)
+        return Step(move, tuple(map(str, facts)), state, verdict, for_board, bool(errors), unfinished, facts)
 
     def compared_facts(self, replicas: Container[str]) -> list[Fact]:
         """Return what the last move did, what these replicas hold, and which messages wait."""
@@ -255,29 +247,6 @@ class Game:
                     facts.append(Fact("state", (name,), content, self.position.state[name]))
             waiting = self.world.waiting().values()
         return facts + [Fact.about("waiting", message) for messages in waiting for message in messages]
-
-
-def _in_moves(verdict: Verdict, start_ns: int) -> str:
-    """Replace the times in a checker's sentence, which are seconds after ``start_ns``, with moves."""
-    say = OperationFormatter(start_ns)
-    sentence = verdict.sentence
-    # A checker dates a read by its start, but the player saw its result only at its end.
-    for read in successful_reads(verdict.witness):
-        began, ended = ((moment - start_ns) / SECOND_NS for moment in (read.invoked_ns, read.ended_ns))
-        sentence = sentence.replace(say.at(read.invoked_ns), f"from {began:.3f} to {ended:.3f} s")
-
-    def move_at(seconds: str) -> int:
-        return (start_ns + round(float(seconds) * SECOND_NS)) // SECOND_NS
-
-    def phrase(found: re.Match[str]) -> str:
-        first, last = move_at(found["start"] or found["end"]), move_at(found["end"])
-        if found["after"]:
-            return f"in move {last} or later"
-        if first != last:
-            return f"from move {first} to move {last}"
-        return f"in move {last}" if last else "before move 1"
-
-    return TIME_PHRASE.sub(phrase, sentence)
 
 
 @contextmanager

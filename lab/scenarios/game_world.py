@@ -3,6 +3,8 @@
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from app.checker.history import History
+from app.checker.operation_descriptions import NOTATION, Notation
 from app.checker.verdict import Verdict
 from app.errors import InDoubt, Refused
 from app.zookeeper import client as zk, paths
@@ -10,6 +12,7 @@ from lab.scenarios.errors import ScenarioError
 from lab.scenarios.facts import Fact
 from lab.scenarios.hub import NeverEnds, StillHub
 from lab.scenarios.links import Channel, Message
+from lab.scenarios.notations import InMoves, OnTheBoard
 from lab.scenarios.protocol import Protocol
 from lab.scenarios.world import SECOND_NS, World
 
@@ -25,13 +28,13 @@ class GameWorld(World):
     Attributes:
         protocol: The protocol that runs in this world.
         unfinished: What the process of the current move waits for, if its operation goes on.
-        violation: The first violation of the game, if any.
+        violation: The result of :meth:`check` for the first violation of the game, if any.
     """
 
     def __init__(self, hub: StillHub, protocol: type[Protocol], options: Mapping[str, Any]) -> None:
         super().__init__(hub, options)
         self.unfinished = ""
-        self.violation: Verdict | None = None
+        self.violation: tuple[Verdict, str] | None = None
         self._is_set_up = False
         self.protocol = protocol(self)
 
@@ -58,14 +61,26 @@ class GameWorld(World):
         """Add a sentence to the output of the current move."""
         self.facts.append(Fact("said", (), sentence, sentence))
 
-    def check(self) -> Verdict:
-        """Return the first violation of the game, or else the verdict on this position."""
-        if self.violation is None:
-            verdict = self.protocol.check(self.recorder.history())
-            if verdict.outcome != "violated":
-                return verdict
-            self.violation = verdict
-        return self.violation
+    def check(self) -> tuple[Verdict, str]:
+        """Return the game's first violation or else this position's verdict, and the board's sentence."""
+        if self.violation is not None:
+            return self.violation
+        history, now_ns = self.recorder.history(), self._now_ns
+        verdict = self._check_in(InMoves(history), history)
+        if verdict.outcome == "held":  # the board does not show this sentence
+            return verdict, verdict.sentence
+        self._now_ns = now_ns  # a check's own reads advance the clock, and must do so only once
+        checked = verdict, self._check_in(OnTheBoard(), history).sentence
+        if verdict.outcome == "violated":
+            self.violation = checked
+        return checked
+
+    def _check_in(self, notation: Notation, history: History) -> Verdict:
+        token = NOTATION.set(notation)
+        try:
+            return self.protocol.check(history)
+        finally:
+            NOTATION.reset(token)
 
     # -- Messages --
 

@@ -114,7 +114,8 @@ class Protocol(ABC):
     def check(self, history: History) -> Verdict:
         """Check the history so far. This is called after every move, and between the deliveries of a move.
 
-        A violation is final, so return "in doubt" while one may still heal.
+        A violation is final, so return "in doubt" while one may still heal. Unless the verdict is "held",
+        the game calls this again for the board, for which the checkers leave out the numbers of moves.
         """
 
     def compared_state(self) -> Mapping[str, object]:

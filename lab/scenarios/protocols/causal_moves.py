@@ -263,7 +263,8 @@ class CausalProtocol(Protocol):
     # -- The verdict --
 
     def check(self, history: History) -> Verdict:
-        if history.operations != self._judged[0]:  # most moves only deliver a message
+        # Most moves only deliver a message. Any other verdict than "held" is needed in two notations.
+        if history.operations != self._judged[0] or self._judged[1].outcome != "held":
             self._judged = history.operations, judge_causal(history)
         verdict = self._judged[1]
         if verdict.outcome == "violated" or not history.operations:

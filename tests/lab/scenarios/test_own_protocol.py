@@ -26,6 +26,10 @@ def test_a_module_is_played_by_its_name():
     assert played("gossip", *STALE_READ).position.verdict.outcome == "violated"
 
 
+def test_a_modules_verdict_names_moves_although_its_check_passes_only_the_history():
+    assert played("gossip", *STALE_READ).position.verdict.sentence.startswith("A read null in move 2 ")
+
+
 def test_a_direct_message_takes_effect_when_it_is_delivered():
     game = played("gossip", "A writes blue at 1", "1 -> 2")
     assert [step.state["2"] for step in game.steps] == ["nothing", "blue"]

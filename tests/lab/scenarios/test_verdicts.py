@@ -2,12 +2,15 @@
 
 import pytest
 
+from app.checker.linearizability import check_registers
+from app.checker.operation_descriptions import Notation
 from app.consistency.engine.disk import Disk
 from app.consistency.eventual import ConfigReplica
 from lab.scenarios import Game
 from tests.lab.scenarios.playing import played
 
 DIVERGENCE = "A writes x=1 at 1; 1 -> 2; B reads x at 2; B writes y=1 at 2; 2 -> 3; drop 1 3; run"
+STALE_READ = "quorum r=1 w=1; A writes blue via 1; B reads via 2"
 REFUSAL = "P writes blue via zk; run B; time out P; P -> zk; run P"
 
 
@@ -102,3 +105,21 @@ def test_undo_takes_a_violation_back():
 def test_a_read_is_dated_by_its_start_and_its_end():
     found = verdict("quorum initial=green r=1 w=1; A writes blue via 1; B reads; B -> 2; 2 -> B")
     assert found.sentence.startswith('B read "green" from move 2 to move 4 ')
+
+
+def test_rewording_a_checkers_times_changes_no_sentence_of_a_game(monkeypatch):
+    before = played(*STALE_READ.split("; ")).position
+    monkeypatch.setattr(Notation, "moment", lambda *_: " a while ago")
+    assert played(*STALE_READ.split("; ")).position == before
+
+
+def test_a_checker_gives_seconds_again_after_a_game():
+    sentence = check_registers(played(*STALE_READ.split("; ")).history()).sentence
+    assert sentence.startswith("B read null at 1.000 s ")
+
+
+@pytest.mark.parametrize("scenario", [STALE_READ, "causal naive; A writes blue at 1; A reads at 2"])
+def test_a_violation_stays_in_both_notations(scenario):
+    step = played(*scenario.split("; "), "run").position
+    assert ("read null in move 2" in step.verdict.sentence, "read NIL" in step.board_sentence) == (True, True)
+    assert "move" not in step.board_sentence
