@@ -14,6 +14,8 @@ from typing import Any
 from app.lesson.questions import LETTERS
 from browser.build.output_folder import BuildError
 from lab.scenarios import BadMove, Frame, Game, Line, Scenario, ScenarioError, frame
+from lab.scenarios.frames import note
+from lab.scenarios.protocol import CUT_OFF
 
 _MAX_STEPS = 12
 _CHECK = re.compile(r"#\s*check:\s*(?P<claim>.+)")
@@ -21,7 +23,6 @@ _ANSWER = re.compile(r"#\s*answer (?P<letter>[A-Z]):\s*(?P<claim>.+)")
 _QUESTION = re.compile(r"#\s*question")
 _NUMBERS = re.compile(r"#\s*numbers:\s*(?P<kinds>.*)")
 _KIND = re.compile(r"(?:[A-Z\d] )?(?:(?:read |write |message )?vector|counter)")
-_TIMESTAMP = re.compile(r" \[timestamp [^]]*\]")
 _PARTITION = re.compile(r"#\s*partition:\s*(?P<replica>.*)")
 
 
@@ -127,14 +128,10 @@ def _play(game: Game, step: _Step, question: Mapping[str, Any] | None) -> dict[s
 
 def _facts(game: Game) -> list[str]:
     """Return what is true of the game's position."""
+    with game.sandbox.entered():
+        states = game.position.state, game.world.protocol.brief_state()
     return [
-        *(f"{name} holds {held}" for name, held in game.position.state.items()),
-        # A claim need not state the timestamps of conflicting writes.
-        *(
-            f"{name} holds {_TIMESTAMP.sub('', held)}"
-            for name, held in game.position.state.items()
-            if _TIMESTAMP.search(held)
-        ),
+        *dict.fromkeys(f"{name} holds {held}" for state in states for name, held in state.items()),
         *(f"waiting {move}: {text}" for move, texts in game.waiting().items() for text in texts),
         f"verdict {game.position.verdict.outcome}",
     ]
@@ -175,7 +172,7 @@ def _draw_partitions(steps: Sequence[_Step], frames: Sequence[Frame]) -> None:
                     'end it first with "# partition: none"'
                 )
         shown["partition"] = cut_off
-        replicas[cut_off]["notes"].append("cut off")
+        replicas[cut_off]["notes"].append(note(CUT_OFF))
 
 
 def _place_clients(frames: Sequence[Frame]) -> None:

@@ -14,11 +14,12 @@ import { element } from "./dom.js";
  * @property {number} row 0, 1 or 2, from the top
  * @property {"client" | "replica" | "service"} role
  * @property {string[]} holds
- * @property {string[]} notes
+ * @property {{text: string, kind: string}[]} notes a kind is "isolation", "fault", "waits", a kind of number, or ""
  * @property {string[]} marks "W" for the write quorum, "R" for the read quorum, or any other label
  * @property {Record<string, string>} replies what it has heard while it waits for more, by sender
  * @property {string} activity its running operation, or ""
- * @property {string} result how its last operation ended, or ""
+ * @property {string} move the move of that operation
+ * @property {string} doing the line about that operation, or else about its last one, or ""
  * @property {boolean} down
  * @property {string} [at] the replica at which a client stands
  *
@@ -26,12 +27,15 @@ import { element } from "./dom.js";
  * @property {string} from
  * @property {string} to
  * @property {string} text
+ * @property {string} bare the text without a vector
  * @property {string[]} [behind] the later messages in the same direction
  * @property {string} [move] the move that delivers it
  *
  * @typedef {object} Operation
  * @property {string} process
  * @property {string} text in the textbook's notation
+ * @property {string} meaning that text in words
+ * @property {string} op "read" or "write"
  * @property {number} start its first column
  * @property {number} end the column after its last one
  * @property {"ok" | "running" | "refused" | "in doubt"} state
@@ -47,7 +51,7 @@ import { element } from "./dom.js";
  * @property {string[][]} links the pairs of processes that have a connection
  * @property {Message[]} waiting the oldest message in each direction
  * @property {Message[]} delivered by the last move, in order
- * @property {string[]} said the other events of the last move
+ * @property {string[]} said the sentences about the last move, such as the result of an operation
  * @property {string[]} initially such as "x = green"
  * @property {Operation[]} history
  * @property {{outcome: "held" | "violated" | "in doubt", sentence: string}} verdict

@@ -1,6 +1,6 @@
 // This module decides where the board's processes and messages stand.
 
-import { actionElement, cardElement, messageElement, replyElement } from "./board_parts.js";
+import { actionElement, cardElement, isIsolated, messageElement, replyElement } from "./board_parts.js";
 import { element } from "./dom.js";
 
 /**
@@ -60,7 +60,7 @@ function inThreeRows(frame, hasButtons) {
     return lane.get(to) ?? lane.get(from) ?? [...lane.values()][0];
   };
   for (const message of frame.waiting) {
-    const isCutOff = frame.cards.some(({ name, notes }) => name === message.from && notes.includes("cut off"));
+    const isCutOff = frame.cards.some((card) => card.name === message.from && isIsolated(card));
     cellOf(message.from, message.to)?.append(messageElement(message, hasButtons, isCutOff));
   }
   for (const { name, replies = {} } of frame.cards) {
@@ -86,11 +86,10 @@ function aroundPeers(frame, hasButtons) {
   const stands = names.map(() => element("div", { class: "stand" }));
   const standOf = (/** @type {string | undefined} */ name) => stands.find((_, place) => names[place] === name);
   const target = (/** @type {string} */ move) => standOf(/ at (\w+)$/.exec(move)?.[1]);
-  const here = (/** @type {string} */ text) => text.replace(/ at (?:replica )?\d+/, "");
   for (const [index, client] of frame.cards.filter(({ row }) => row !== 1).entries()) {
     const actions = frame.actions.filter(({ at }) => at === client.name);
     const stand = standOf(client.at) ?? target(actions[0]?.move ?? "") ?? stands[index % stands.length];
-    const node = cardElement({ ...client, activity: here(client.activity), result: here(client.result) }, [], false);
+    const node = cardElement(client, [], false);
     node.classList.add("standing");
     stand.append(node);
     for (const action of actions) {

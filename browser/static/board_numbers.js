@@ -3,8 +3,7 @@
 /** @typedef {import("./board.js").Frame} Frame */
 
 const ALL_VECTORS = ["vector", "read vector", "write vector", "message vector"];
-const NUMBER_NOTE = /^(vector|read vector|write vector|counter) [(\d]/;
-const LAST_VECTOR = / \(\d+(?:,\d+)+\)$/;
+const NUMBERS = [...ALL_VECTORS, "counter"];
 
 /**
  * Returns a frame that has only some kinds of numbers. What a client or a write waits for is always shown.
@@ -15,13 +14,13 @@ const LAST_VECTOR = / \(\d+(?:,\d+)+\)$/;
  */
 export function withNumbers(frame, numbers) {
   const wanted = numbers ?? ALL_VECTORS;
-  const isShown = (/** @type {string} */ name, /** @type {string | undefined} */ kind) =>
-    !kind || wanted.includes(kind) || wanted.includes(`${name} ${kind}`);
+  const isShown = (/** @type {string} */ name, /** @type {string} */ kind) =>
+    !NUMBERS.includes(kind) || wanted.includes(kind) || wanted.includes(`${name} ${kind}`);
   const filtered = (/** @type {import("./board.js").Message} */ message) =>
-    isShown(message.from, "message vector") ? message : { ...message, text: message.text.replace(LAST_VECTOR, "") };
+    isShown(message.from, "message vector") ? message : { ...message, text: message.bare };
   return {
     ...frame,
-    cards: frame.cards.map((card) => ({ ...card, notes: card.notes.filter((note) => isShown(card.name, NUMBER_NOTE.exec(note)?.[1])) })),
+    cards: frame.cards.map((card) => ({ ...card, notes: card.notes.filter(({ kind }) => isShown(card.name, kind)) })),
     waiting: frame.waiting.map(filtered),
     delivered: frame.delivered.map(filtered),
   };

@@ -1,6 +1,7 @@
 // This module draws the board's wires and partitions.
 
 import { peers } from "./board_layout.js";
+import { isIsolated } from "./board_parts.js";
 
 /**
  * @typedef {import("./board.js").Frame} Frame
@@ -71,7 +72,7 @@ const curve = ([start, { x, y }, end]) =>
 function* betweenRows({ links = [], waiting, cards }, layout) {
   const rows = new Map(cards.map(({ name, row }) => [name, row]));
   const isInUse = (/** @type {string[]} */ ends) => waiting.some(({ from, to }) => ends.includes(from) && ends.includes(to));
-  const cutOff = cards.filter(({ notes }) => notes.includes("cut off")).map(({ name }) => name);
+  const cutOff = cards.filter(isIsolated).map(({ name }) => name);
   const unreachable = [...cutOff, ...cards.filter(({ down }) => down).map(({ name }) => name)];
   for (const ends of links.filter((pair) => !isInUse(pair) && rows.get(pair[0]) !== rows.get(pair[1]))) {
     const points = way(layout, ends[0], ends[1]);

@@ -1,6 +1,6 @@
 // This module says in sentences what a move has done. It needs only the move and the frame after it.
 
-import { spoken, worded } from "./board_parts.js";
+import { isIsolated, spoken } from "./board_parts.js";
 
 /** @typedef {import("./board.js").Frame} Frame */
 
@@ -25,13 +25,8 @@ export function sentence(text) {
  * Returns the events that are no deliveries, such as the result of an operation.
  * @param {Frame} frame
  */
-export function results({ said, cards }) {
-  return said.filter((event) => !event.startsWith("lost: ")).map((event) => {
-    const card = cards.find(({ name }) => event === `${name} gives up: its operation is in doubt`);
-    if (card?.result.startsWith("reads")) return `${card.name} gives up its read without an answer.`;
-    if (card?.result.startsWith("writes")) return `${card.name} gives up without a reply, so its write is in doubt.`;
-    return sentence(event);
-  }).join(" ");
+export function results({ said }) {
+  return said.map(sentence).join(" ");
 }
 
 /**
@@ -44,18 +39,18 @@ export function narration(move, frame, told = "") {
   const { cards, delivered, waiting } = frame;
   const ended = results(frame);
   const last = delivered.at(-1);
-  if (last?.to === "zk" && !ended && cards.some(({ name, notes }) => name === last.from && notes.includes("cut off"))) {
+  if (last?.to === "zk" && !ended && cards.some((card) => card.name === last.from && isIsolated(card))) {
     return `${last.from} reaches only its own ZooKeeper server. That server cannot reach a majority of the servers, so no answer comes.`;
   }
   if (told) return `${ended} ${told}`.trim();
   const begun = move.split("; ").flatMap((one) => {
     const fault = FAULTS.find(([pattern]) => pattern.test(one));
     if (fault) return sentence(one.replace(...fault).replace(/\b(zk|\d+)\b/g, spoken));
-    const card = cards.find(({ name, activity }) => one === `${name} ${activity}`);
+    const card = cards.find((candidate) => candidate.move === one);
     if (!card) return [];
     const count = waiting.filter(({ from }) => from === card.name).length;
     const sent = ["It has to wait.", "Its message waits for you.", "Its messages wait for you."][Math.min(count, 2)];
-    return `${card.name} ${worded(card, card.activity)}. ${sent}`;
+    return `${card.name} ${card.activity}. ${sent}`;
   });
   // A long move is summed up by its results.
   const arrived = ended || !last ? [] : delivered.length > 2 ? [`${delivered.length} messages have arrived.`]
@@ -73,5 +68,5 @@ export function moveName(move, { waiting, actions, cards }) {
   if (message) return `${message.from} → ${message.to}: ${message.text}`.replace(/\bzk\b/, "ZooKeeper");
   const action = actions.find((one) => one.move === move);
   const card = cards.find(({ name }) => name === action?.at);
-  return action && card ? `${card.name}: ${worded(card, action.label)}` : move;
+  return action && card ? `${card.name}: ${action.label}` : move;
 }

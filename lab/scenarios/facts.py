@@ -18,18 +18,20 @@ class Fact:
         names: The sender and the receiver of the message, or the replica.
         content: The data.
         text: Its wording.
+        on_board: The board's other wording, if any: of a sentence, or of a message whose vector is hidden.
     """
 
     kind: Kind
     names: tuple[str, ...]
     content: object
     text: str = field(compare=False)
+    on_board: str = field(default="", compare=False)
 
     @classmethod
     def about(cls, kind: Kind, message: Message) -> Self:
         """Return the fact that ``message`` was delivered, was lost or is waiting, as ``kind`` says."""
         content = message.text if message.content is None else message.content
-        return cls(kind, (message.sender, message.receiver), content, message.text)
+        return cls(kind, (message.sender, message.receiver), content, message.text, message.without_vector)
 
     def __str__(self) -> str:
         if not self.names:

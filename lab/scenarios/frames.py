@@ -4,19 +4,20 @@ A frame depends on the position and the last moves, and never on the number of a
 that lead to the same position therefore give the same picture. browser/static/board.js has the same types.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any, TypeAlias
 
 from app.checker.history import Operation
 from lab.scenarios.game import Game
 from lab.scenarios.game_world import GameWorld
 from lab.scenarios.links import Message
-from lab.scenarios.protocol import Card
-from lab.scenarios.world import SECOND_NS
+from lab.scenarios.protocol import CUT_OFF, DISK_FAILS, Card
+from lab.scenarios.world import SECOND_NS, Participant
 
 Frame: TypeAlias = dict[str, Any]
 
 _STATES = {"ok": "ok", "refused": "refused", "unknown": "in doubt"}
+_FAULTS = {CUT_OFF: "isolation", DISK_FAILS: "fault"}  # the kinds of these notes
 
 
 def frame(game: Game, *, moves: int = 1, round_trips: bool = False) -> Frame:
@@ -39,8 +40,8 @@ def frame(game: Game, *, moves: int = 1, round_trips: bool = False) -> Frame:
         "cards": cards,
         "links": _links(world, {card["name"] for card in cards}),
         "waiting": _waiting(waiting, clients),
-        "delivered": [{"from": one.names[0], "to": one.names[1], "text": one.text} for one in delivered],
-        "said": [str(fact) for fact in facts if fact.kind != "delivered"],
+        "delivered": [_message(one.names, one.text, one.on_board) for one in delivered],
+        "said": [fact.on_board or fact.text for fact in facts if fact.kind == "said"],
         "initially": [f"{one.key} = {one.value}" for one in operations if _is_initial(one)],
         "history": _history(world, [one for one in operations if not _is_initial(one)], game),
         "verdict": {"outcome": position.verdict.outcome, "sentence": position.board_sentence},
@@ -61,20 +62,55 @@ def _cards(game: Game) -> Iterable[Card]:
 
 def _card(world: GameWorld, card: Card) -> dict[str, Any]:
     participant = world.participants.get(card.name)
+    activity = participant.activity if participant else ""
+    kinds = card.notes if isinstance(card.notes, Mapping) else {}
     return {
         "name": card.name,
         "title": card.title,
         "row": card.row,
         "role": card.role,
         "holds": list(card.holds),
-        "notes": list(card.notes),
+        "notes": [note(text, kinds.get(text, "")) for text in card.notes],
         "marks": list(card.marks),
         "replies": dict(sorted(card.replies.items())),
         "at": card.at,
-        "activity": participant.activity if participant else "",
-        "result": participant.result.removeprefix(f"{card.name} ") if participant else "",
+        "move": activity and f"{card.name} {activity}",
+        "activity": worded(activity, card.role),
+        "doing": _doing(card, participant) if participant else "",
         "down": participant is not None and participant.process.is_dead,
     }
+
+
+def note(text: str, kind: str = "") -> dict[str, str]:
+    """Return a note of a frame's card. Its kind decides how the board shows it."""
+    return {"text": text, "kind": kind or _FAULTS.get(text, "")}
+
+
+def worded(words: str, role: str) -> str:
+    """Return the board's words for an operation, given its move without the process's name.
+
+    A primary's read names the value that it is asked for, and the primary may not have that value.
+    """
+    verb, _, value = words.partition(" ")
+    return f"looks for {value}" if role == "replica" and verb == "reads" and value else words
+
+
+def _doing(card: Card, participant: Participant) -> str:
+    """Return the line about a process's running operation, or else about its last one."""
+    words, outcome = participant.failure or (participant.activity, "")
+    if not words:
+        return participant.result and (card.result or participant.result.removeprefix(f"{card.name} "))
+    words = words.removesuffix(f" at {card.at}")  # the card stands at that replica
+    verb, _, value = words.partition(" ")
+    if verb == "writes" and value and outcome:
+        return f"its write of {value} is {outcome}"
+    if verb == "reads" and outcome == "in doubt":
+        outcome = "gave up without an answer"
+    return worded(words, card.role) + (f": {outcome}" if outcome else " …")
+
+
+def _message(ends: tuple[str, ...], text: str, without_vector: str) -> dict[str, Any]:
+    return {"from": ends[0], "to": ends[1], "text": text, "bare": without_vector or text}
 
 
 def _links(world: GameWorld, names: set[str]) -> list[list[str]]:
@@ -84,12 +120,12 @@ def _links(world: GameWorld, names: set[str]) -> list[list[str]]:
 
 def _waiting(waiting: dict[tuple[str, str], list[Message]], clients: set[str]) -> list[dict[str, Any]]:
     messages = []
-    for (sender, receiver), queue in waiting.items():
-        text, *behind = (message.text for message in queue)
+    for (sender, receiver), (first, *behind) in waiting.items():
         # `<->` prefers a reply that waits, so it would not deliver this request.
         is_round_trip = sender in clients and (receiver, sender) not in waiting
         delivery = f"{sender} <-> {receiver}" if is_round_trip else f"{sender} -> {receiver}"
-        messages.append({"from": sender, "to": receiver, "text": text, "behind": behind, "move": delivery})
+        shown = _message((sender, receiver), first.text, first.without_vector)
+        messages.append(shown | {"behind": [one.text for one in behind], "move": delivery})
     return messages
 
 
@@ -113,6 +149,8 @@ def _history(world: GameWorld, operations: list[Operation], game: Game) -> list[
         {
             "process": one.process,
             "text": world.protocol.notation(one),
+            "meaning": world.protocol.meaning(one),
+            "op": one.op,
             "start": columns[one.invoked_ns, False],
             "end": last if one.returned_ns is None else columns[one.returned_ns, True],
             "state": "running" if one.returned_ns is None else _STATES[one.outcome],
@@ -133,7 +171,7 @@ def textbook_text(shown: Frame) -> str:
     kept = [
         one if one["state"] == "ok" else {**one, "end": last}
         for one in shown["history"]
-        if one["state"] == "ok" or (one["state"] != "refused" and one["text"].startswith("W"))
+        if one["state"] == "ok" or (one["state"] != "refused" and one["op"] == "write")
     ]
     width = max((len(one["text"]) for one in kept), default=0) + 2
     indent = max((len(one["process"]) for one in kept), default=0) + 2

@@ -18,6 +18,11 @@ from lab.scenarios.world import SECOND_NS, World
 
 _MAX_AUTOMATIC = 5_000  # messages in a row; a failover has about a hundred
 _IN_DOUBT: tuple[type[Exception], ...] = (InDoubt, *zk.NO_REPLY)
+# How the board says that an operation is in doubt, by the verb of its move.
+_GIVES_UP = {
+    "reads": "gives up its read without an answer",
+    "writes": "gives up without a reply, so its write is in doubt",
+}
 # The time that a process gets to connect again: kazoo's longest pause between two attempts, in seconds.
 _RECONNECT_S = 0.3
 
@@ -57,9 +62,9 @@ class GameWorld(World):
         self._now_ns = number * SECOND_NS + SECOND_NS // 100
         self._tick()
 
-    def say(self, sentence: str) -> None:
-        """Add a sentence to the output of the current move."""
-        self.facts.append(Fact("said", (), sentence, sentence))
+    def say(self, sentence: str, on_board: str = "") -> None:
+        """Add a sentence to the output of the current move. ``on_board`` replaces it on the board."""
+        self.facts.append(Fact("said", (), sentence, sentence, on_board))
 
     def check(self) -> tuple[Verdict, str]:
         """Return the game's first violation or else this position's verdict, and the board's sentence."""
@@ -154,17 +159,19 @@ class GameWorld(World):
 
         def perform() -> None:
             try:
-                sentence = result = action()
+                participant.result = str(action() or "")
+                if participant.result:
+                    self.say(participant.result)
             except Refused:
-                sentence = f"{name} reports that its operation is refused and has no effect"
-                result = f"{activity}: refused"
+                participant.failure = activity, "refused"
+                self.say(f"{name} reports that its operation is refused and has no effect")
             except _IN_DOUBT:
-                sentence = f"{name} gives up: its operation is in doubt"
-                result = f"{activity}: in doubt"
-            participant.activity, participant.result = "", str(result or "")
-            if sentence:
-                self.say(str(sentence))
+                participant.failure = activity, "in doubt"
+                verb = activity.split()[0]
+                on_board = f"{name} {_GIVES_UP[verb]}" if verb in _GIVES_UP else ""
+                self.say(f"{name} gives up: its operation is in doubt", on_board)
+            participant.activity = ""
 
-        participant.activity, participant.result = activity, ""
+        participant.activity, participant.result, participant.failure = activity, "", None
         participant.process.run(perform)
         self.settle()

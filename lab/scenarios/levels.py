@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, Self, TypeAlias
 
 from lab.scenarios.errors import BadMove
-from lab.scenarios.frames import Frame, frame
+from lab.scenarios.frames import Frame, frame, note, worded
 from lab.scenarios.game import Game
 from lab.scenarios.solution import Solution
 
@@ -116,7 +116,7 @@ class LevelGame:
         if status == "playing":
             for card in shown["cards"]:
                 if self._must_wait(card["name"], shown):
-                    card["notes"].append(f"begins when {self.level.after[card['name']]} has finished")
+                    card["notes"].append(note(f"begins when {self.level.after[card['name']]} has finished"))
             shown["actions"] = list(self._actions(shown))
             status = status if shown["actions"] or shown["waiting"] else "lost"
         return {"frame": shown, "status": status, "played": played}
@@ -171,23 +171,24 @@ class LevelGame:
 
     def _actions(self, shown: Frame) -> Iterator[dict[str, str | None]]:
         level, legal = self.level, self.game.legal_moves()
+        roles = {card["name"]: card["role"] for card in shown["cards"]}
         if not level.scripts:
             for one in legal:
                 if one.kind == "operation":
-                    yield _operation(one.text)
+                    yield _operation(one.text, roles)
                 elif one.kind == "fault" and not level.faults:
                     yield {"move": one.text, "label": _fault_label(one.text), "at": None}
         busy = {card["name"] for card in shown["cards"] if card["activity"]}
         for name in level.scripts:
             if (script := self.remaining(name)) and not self._must_wait(name, shown):
-                yield from map(_operation, filter(self._can_begin, _alternatives(name, script[0])))
+                for move in filter(self._can_begin, _alternatives(name, script[0])):
+                    yield _operation(move, roles)
         for tap in level.faults:
             first = tap.partition("; ")[0]
             is_idle_timeout = first.startswith("time out ") and first.split()[-1] not in busy
             if tap not in self.taps and any(one.text == first for one in legal) and not is_idle_timeout:
                 label = level.faults[tap] if isinstance(level.faults, Mapping) else _fault_label(tap)
-                names = {card["name"] for card in shown["cards"]}
-                target = next((word for word in first.split() if word in names), None)
+                target = next((word for word in first.split() if word in roles), None)
                 yield {"move": tap, "label": label, "at": target}
 
     def _must_wait(self, name: str, shown: Frame) -> bool:
@@ -205,9 +206,10 @@ def _alternatives(name: str, step: str) -> list[str]:
     return [f"{name} {words.strip()}" for words in step.split("|")]
 
 
-def _operation(move: str) -> dict[str, str | None]:
+def _operation(move: str, roles: Mapping[str, str]) -> dict[str, str | None]:
     """Return the button of an operation: "A writes blue" is the button "Write blue" of A."""
-    name, verb, *rest = move.split()
+    name, words = move.split(maxsplit=1)
+    verb, *rest = worded(words, roles.get(name, "")).split()
     return {"move": move, "label": " ".join([verb.removesuffix("s").capitalize(), *rest]), "at": name}
 
 

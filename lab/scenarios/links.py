@@ -41,6 +41,7 @@ class Message:
         thread: The green thread that sent the request.
         content: What a comparison of two variants looks at in place of the wording, if
             :meth:`Protocol.describe` sets it.
+        without_vector: The wording for a board that hides vectors, if :meth:`Protocol.describe` sets it.
     """
 
     sender: str
@@ -52,6 +53,7 @@ class Message:
     path: str = ""
     thread: object = None
     content: object = None
+    without_vector: str = ""
 
     @property
     def error(self) -> Exception | None:

@@ -12,6 +12,7 @@ from lab.scenarios.errors import BadMove
 from lab.scenarios.links import Message
 from lab.scenarios.world import World
 
+CUT_OFF, DISK_FAILS = "cut off", "disk fails"  # the notes that the board shows as faults
 _COLOURS = ("blue", "orange", "red", "yellow", "purple", "pink", "brown", "grey", "black", "white")
 _WORD = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,19}")
 _RESERVED = ("nothing", "via", "at")
@@ -36,11 +37,13 @@ class Card:
         row: 0 for the top row, 1 for the middle one, or 2 for the bottom one. Messages wait between the rows.
         role: What kind of process it is.
         holds: Its values, one for each line.
-        notes: Short remarks, such as "disk fails".
+        notes: Short remarks, such as "disk fails". A mapping gives each a kind: "waits" is highlighted, and
+            "vector", "read vector", "write vector" and "counter" are numbers that a scene can hide.
         marks: "W" if it is in the quorum of the latest write, and "R" if it has answered the latest read.
             The board shows both together as "overlap", and any other text as it is.
         replies: The replies that it has collected while it waits for more, by their sender.
         at: The replica that a client has used last, if clients move between replicas.
+        result: How its last operation succeeded, in fewer words than the operation's own sentence.
     """
 
     name: str
@@ -48,10 +51,11 @@ class Card:
     row: Literal[0, 1, 2]
     role: Literal["client", "replica", "service"]
     holds: Sequence[str] = ()
-    notes: Sequence[str] = ()
+    notes: Sequence[str] | Mapping[str, str] = ()
     marks: Sequence[str] = ()
     replies: Mapping[str, str] = field(default_factory=dict)
     at: str = ""
+    result: str = ""
 
 
 class Protocol(ABC):
@@ -122,6 +126,10 @@ class Protocol(ABC):
         """Return what each replica holds, as data for comparing variants. The default is :meth:`state`."""
         return self.state()
 
+    def brief_state(self) -> Mapping[str, str]:
+        """Return :meth:`state` without the details that a scene's claims may leave out."""
+        return self.state()
+
     def describe_wait(self, name: str) -> str:
         """Return what the busy process ``name`` waits for, or "" to list the waiting messages."""
         return ""
@@ -178,6 +186,15 @@ class Protocol(ABC):
             return f"W({operation.key}){operation.value}"
         value = "NIL" if operation.value is None else operation.value
         return f"R({operation.key}){value if operation.outcome == 'ok' else ''}"
+
+    def meaning(self, operation: Operation) -> str:
+        """Return what the :meth:`notation` of an operation means."""
+        key, value = operation.key, operation.value
+        if operation.op == "write":
+            return f"write {value} to {key}"
+        if operation.outcome != "ok":
+            return f"a read asks for {key}"
+        return f"looked for {key}, found nothing" if value is None else f"a read of {key} returned {value}"
 
     def unused_value(self) -> str:
         """Return a colour that :meth:`use_value` has not seen."""

@@ -38,7 +38,8 @@ class Participant:
         role: Its role in a trace.
         was_disturbed: Whether it has ever lost a connection or been timed out.
         activity: What it has begun and not finished, such as "writes blue". Empty if it is idle.
-        result: How its last operation ended, until it begins the next one.
+        result: The sentence about its last operation, until it begins the next one.
+        failure: In place of that, the activity that has failed, and "refused" or "in doubt".
     """
 
     process: Process
@@ -47,6 +48,7 @@ class Participant:
     was_disturbed: bool = False
     activity: str = ""
     result: str = ""
+    failure: tuple[str, str] | None = None
 
     @property
     def is_passive(self) -> bool:

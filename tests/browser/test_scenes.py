@@ -11,6 +11,7 @@ from browser.build import chapters, steps
 from browser.build.locations import COURSE
 from browser.build.output_folder import BuildError
 from browser.build.scene_recording import record_scene
+from lab.scenarios.frames import note
 
 COLOUR = re.compile(r"\b(?:blue|green|orange|red)\b", re.I)
 VERSION = re.compile(r"\(\d[^)]*\)")
@@ -140,7 +141,7 @@ class TestTheCourse:
 
     def test_a_partition_is_drawn_until_it_has_ended(self, scenes):
         for step in (step for scene in scenes for step in scene["steps"] if "partition" in step["sentence"]):
-            is_drawn = any("cut off" in card["notes"] for card in step["frame"]["cards"])
+            is_drawn = any(note("cut off") in card["notes"] for card in step["frame"]["cards"])
             assert is_drawn != ("has ended" in step["sentence"]), step["sentence"]
 
     def test_a_sentence_names_each_new_epoch(self, scenes):

@@ -24,6 +24,7 @@ from app.errors import InDoubt, Refused
 from app.harness.causal_client import RecordedClient
 from app.project.protocols import PROTOCOLS
 from lab.scenarios import BadMove, Card, Message, Protocol, ScenarioError
+from lab.scenarios.protocol import CUT_OFF
 
 _STORE = "play"
 _REPLICAS = tuple(map(str, causal.REPLICAS))
@@ -91,6 +92,7 @@ class CausalProtocol(Protocol):
         # A client keeps its vectors when it restarts, as a browser keeps its cookies.
         self._clients = {name: self._new_client(name) for name in names}
         self._latest: dict[str, tuple[str, causal.Vector]] = {}  # each client's replica, and what it requires
+        self._results: dict[str, str] = {}  # of each client's last successful operation
         self._judged: tuple[tuple[Operation, ...], Verdict] = (), NOTHING_RECORDED
         world.call(lambda: causal.create_store(world.admin, _STORE))
         for name in _REPLICAS:
@@ -151,15 +153,15 @@ class CausalProtocol(Protocol):
         if value:
             client.write(replica, key, value)
             request, reply = f"store {self._assignment(key, value)}", "stored"
-            sentence = f"{name} has written {self._assignment(key, value)}"
+            self._results[name] = f"has written {self._assignment(key, value)}"
         else:
             result = client.read(replica, key)
             request, reply = f"what is {key}?", str(result or "nothing")
             nothing = "nothing" if self._keys == [key] else f"nothing for {key}"
-            sentence = f"{name} has read {nothing if result is None else self._assignment(key, result)}"
+            self._results[name] = f"has read {nothing if result is None else self._assignment(key, result)}"
         if is_prompt:  # otherwise the request belongs to an earlier move
             self.world.show_exchange(name, at, request, reply)
-        return f"{sentence} at replica {at}"
+        return f"{name} {self._results[name]} at replica {at}"
 
     # -- Messages --
 
@@ -171,7 +173,9 @@ class CausalProtocol(Protocol):
             return super().describe(message)
         update = causal.Message.from_bytes(message.writes[-1].data).update
         if isinstance(update, causal.State):
-            return f"all my values {_vector(update.applied)}"
+            message.without_vector = "all my values"
+            return f"{message.without_vector} {_vector(update.applied)}"
+        message.without_vector = self._assignment(update.key, update.value)
         return self._write(update)
 
     # -- What the processes hold --
@@ -229,9 +233,15 @@ class CausalProtocol(Protocol):
         return {key: write.value for key, write in self._replicas[replica].state.values.items()}
 
     def state(self) -> Mapping[str, str]:
+        return self._state(self._stamped_values)
+
+    def brief_state(self) -> Mapping[str, str]:
+        return self._state(self._values)
+
+    def _state(self, values_of: Callable[[str], list[str]]) -> Mapping[str, str]:
         state = {}
         for name in _REPLICAS:
-            text = " ".join([*self._stamped_values(name), _vector(self._replicas[name].state.applied)])
+            text = " ".join([*values_of(name), _vector(self._replicas[name].state.applied)])
             down = "" if self.world.is_up(name) else " [down]"
             state[name] = ", ".join([text, *self._held_back(name)]) + down
         for name in self._clients:
@@ -244,19 +254,20 @@ class CausalProtocol(Protocol):
     def cards(self) -> Sequence[Card]:
         cards = []
         for place, name in enumerate(self._clients):
-            notes = [f"{kind} vector {vector}" for kind, vector in self._client_vectors(name).items()]
-            notes += [f"waits until replica {at} has {need}" for at, need in self._awaited(name).items()]
+            vectors, awaited = self._client_vectors(name).items(), self._awaited(name).items()
+            notes = {f"{kind} vector {vector}": f"{kind} vector" for kind, vector in vectors}
+            notes |= {f"waits until replica {at} has {need}": "waits" for at, need in awaited}
             at = self._latest[name][0] if name in self._latest else ""
-            cards.append(Card(name, f"Client {name}", 2 if place else 0, "client", notes=notes, at=at))
+            card = Card(name, f"Client {name}", 2 if place else 0, "client", notes=notes, at=at)
+            cards.append(replace(card, result=self._results.get(name, "")))
         for name in _REPLICAS:
             state = self._replicas[name].state
-            notes = [f"vector {_vector(state.applied)}"]
+            notes = {f"vector {_vector(state.applied)}": "vector"}
             if len(state.values) == 1:
-                notes += [
-                    f"counter {one.timestamp}, from replica {one.origin}" for one in state.values.values()
-                ]
-            notes += self._held_back(name)
-            notes += ["cut off"] * self.world.is_isolated(name)
+                (write,) = state.values.values()
+                notes[f"counter {write.timestamp}, from replica {write.origin}"] = "counter"
+            notes |= dict.fromkeys(self._held_back(name), "waits")
+            notes |= {CUT_OFF: ""} if self.world.is_isolated(name) else {}
             cards.append(Card(name, f"Replica {name}", 1, "replica", self._values(name), notes))
         return cards
 

@@ -22,6 +22,7 @@ from app.harness.operation_recording import recorded_write
 from app.project.protocols import PROTOCOLS
 from app.zookeeper import client as zk, paths
 from lab.scenarios import BadMove, Card, Message, Protocol
+from lab.scenarios.protocol import CUT_OFF
 
 _PUBLISHERS = {"A": "colour", "B": "shape"}  # each with the key that the list of moves suggests
 _SHAPES = ("round", "square", "oval", "flat")
@@ -154,7 +155,7 @@ class EventualProtocol(Protocol):
     def cards(self) -> Sequence[Card]:
         znode = self.world.znode(paths.CONFIG)
         copies = {name: one.copy.value for name, one in self._replicas.items() if self._is_running(name)}
-        notes = {name: ["cut off"] * self.world.is_isolated(name) for name in (*_PUBLISHERS, *_REPLICAS)}
+        notes = {name: [CUT_OFF] * self.world.is_isolated(name) for name in (*_PUBLISHERS, *_REPLICAS)}
         lines = {name: _lines(copies[name]) if name in copies else [] for name in _REPLICAS}
         return [
             *(Card(name, f"Client {name}", 0, "client", notes=notes[name]) for name in _PUBLISHERS),

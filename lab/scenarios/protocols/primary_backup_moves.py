@@ -29,6 +29,7 @@ from app.harness.operation_recording import recorded_read, recorded_write
 from app.project.protocols import PROTOCOLS
 from app.zookeeper import client as zk, paths
 from lab.scenarios import BadMove, Card, Message, Protocol, ScenarioError
+from lab.scenarios.protocol import CUT_OFF, DISK_FAILS
 from lab.simulated.disk import ProcessFiles, SimulatedDisk
 
 _FOLDER = Path("/copies")
@@ -247,8 +248,8 @@ class PrimaryBackupProtocol(Protocol):
         still = "" if name == self._epoch().primary else "still in "
         notes = {
             f"{still}epoch {primary and primary.epoch.number}": primary is not None,
-            "cut off": self.world.is_isolated(name),
-            "disk fails": self._disks[name].is_full,
+            CUT_OFF: self.world.is_isolated(name),
+            DISK_FAILS: self._disks[name].is_full,
         }
         return [note for note, applies in notes.items() if applies]
 
@@ -257,6 +258,13 @@ class PrimaryBackupProtocol(Protocol):
             return f"W({operation.key})"
         result = "NIL" if operation.value is None else "found"
         return f"R({operation.key}){result if operation.outcome == 'ok' else ''}"
+
+    def meaning(self, operation: Operation) -> str:
+        if operation.op == "write":
+            return f"store {operation.key}"
+        return (
+            super().meaning(operation) if operation.value is None else f"looked for {operation.key}, found it"
+        )
 
     def check(self, history: History) -> Verdict:
         if not history.operations:

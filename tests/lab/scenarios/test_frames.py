@@ -11,6 +11,8 @@ from lab.scenarios import BadMove, Game
 from lab.scenarios.frames import frame, textbook_text
 from lab.scenarios.levels import Level, LevelGame
 
+UNANSWERED = "pair; P writes blue; run; P reads blue; time out P"
+
 
 def frame_after(first_line, *moves, **options):
     with Game(first_line) as game:
@@ -53,11 +55,70 @@ def test_a_write_that_is_not_complete_has_no_quorum():
 
 def test_an_old_primary_shows_the_epoch_that_it_believes_in():
     shown = frame_after("pair members=PBC follower=P", "isolate P", "expire P")
-    assert of_cards(shown, "notes") == {
+    assert {name: [one["text"] for one in notes] for name, notes in of_cards(shown, "notes").items()} == {
         "P": ["still in epoch 2", "cut off"],
         "B": ["epoch 4"],
         "zk": ["epoch 4: the primary is B"],
     }
+
+
+def kinds_of_notes(shown):
+    return {name: [one["kind"] for one in notes] for name, notes in of_cards(shown, "notes").items()}
+
+
+def test_a_fault_has_its_kind():
+    kinds = kinds_of_notes(frame_after("pair follower=B", "isolate B", "fail disk B"))
+    assert kinds["B"] == ["isolation", "fault"]
+
+
+def test_each_number_has_its_kind_however_vectors_are_written(monkeypatch):
+    with Game("causal") as game:
+        monkeypatch.setitem(game.world.protocol.cards.__globals__, "_vector", lambda vector: f"<{vector}>")
+        for move in ("A writes blue at 1", "1 -> 2", "A reads at 3"):
+            game.play(move)
+        shown = frame(game, moves=2)
+    kinds = kinds_of_notes(shown)
+    assert (kinds["A"], kinds["1"]) == (["read vector", "write vector", "waits"], ["vector", "counter"])
+    messages = [(one["text"], one["bare"]) for one in shown["waiting"] + shown["delivered"]]
+    assert messages == [("x=blue <(1, 0, 0)>", "x=blue")] * 2
+
+
+@pytest.mark.parametrize(
+    ("scenario", "doing"),
+    [
+        ("quorum; A reads", "reads …"),
+        ("quorum; A reads; time out A", "reads: refused"),
+        (UNANSWERED, "looks for blue: gave up without an answer"),
+        ("quorum; A writes blue; time out A", "its write of blue is refused"),
+        ("quorum; A writes blue; time out A; A reads via all", "has read nothing"),
+        ("pair; P writes blue; run; P reads blue", "looks for blue …"),
+        ("causal; A writes blue at 1", "has written x=blue"),
+        ("causal; A writes blue at 1; A reads at 2", "reads …"),
+    ],
+)
+def test_a_card_says_what_its_process_does(scenario, doing):
+    assert list(of_cards(frame_after(*scenario.split("; ")), "doing").values()) == [doing]
+
+
+def test_the_board_says_which_operation_a_client_gives_up():
+    assert frame_after(*UNANSWERED.split("; "))["said"] == ["P gives up its read without an answer"]
+
+
+def test_the_board_does_not_list_lost_messages():
+    assert frame_after("causal", "A writes blue at 1", "drop 1 2")["said"] == []
+
+
+@pytest.mark.parametrize(
+    ("scenario", "meanings"),
+    [
+        ("quorum; A writes blue; B reads", ["write blue to x", "a read asks for x"]),
+        ("quorum; A reads via all", ["looked for x, found nothing"]),
+        ("quorum initial=green; A reads via all", ["a read of x returned green"]),
+        ("pair; P writes blue; run; P reads blue; run", ["store blue", "looked for blue, found it"]),
+    ],
+)
+def test_an_operation_of_the_history_has_its_meaning(scenario, meanings):
+    assert [one["meaning"] for one in frame_after(*scenario.split("; "))["history"]] == meanings
 
 
 def test_a_frame_tells_about_as_many_moves_as_it_is_asked_to():
