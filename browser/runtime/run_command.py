@@ -49,6 +49,7 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
         """Demo output for a page, which shows the timeline itself and supplies the Enter key."""
 
         _question: str | None = None  # as JSON, from the moment it is printed until the next wait
+        _acts_begun = 0
 
         def say(self, line: str, style: str = "") -> None:
             super().say(line.replace(f"add the option --seed {seed}", f"use the seed {seed} again"), style)
@@ -60,9 +61,13 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
             if not line.startswith("timeline: "):
                 super().note(line, style)
 
+        def _advance(self) -> None:
+            super()._advance()
+            self._acts_begun += 1
+
         def _wait(self) -> None:
             self._print("  [Enter]", end="")
-            js.outside.post({"waits": True, "question": self._question})
+            js.outside.post({"waits": True, "question": self._question, "acts": self._acts_begun})
             self._question = None
             run_sync(js.outside.next())
 

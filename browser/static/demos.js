@@ -29,8 +29,7 @@ function fit() {
 }
 
 // Keeps the current act in the address. After a reload, the run continues without waiting until it reaches that act.
-function onWait(text) {
-  const act = text.match(/^Act \d+/gm)?.length ?? 0;
+function onWait(act) {
   if (act < resumeAt) return true;
   history.replaceState(null, "", `#act-${act}`);
   return false;
