@@ -49,13 +49,15 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
         """Demo output for a page, which shows the timeline itself and supplies the Enter key."""
 
         _question: str | None = None  # as JSON, from the moment it is printed until the next wait
+        _next_question: object = None
         _acts_begun = 0
 
         def say(self, line: str, style: str = "") -> None:
             super().say(line.replace(f"add the option --seed {seed}", f"use the seed {seed} again"), style)
-            for question in QUESTIONS.values():
-                if line.endswith(question["ask"]):
-                    self._question = json.dumps(question)
+
+        def act(self, title: str, scene: str | None = None, *, question: str | None = None) -> None:
+            self._next_question = QUESTIONS.get(question or scene or "")
+            super().act(title, scene, question=question)
 
         def note(self, line: str, style: str = "") -> None:
             if not line.startswith("timeline: "):
@@ -64,6 +66,8 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
         def _advance(self) -> None:
             super()._advance()
             self._acts_begun += 1
+            self._question = json.dumps(self._next_question) if self._next_question else None
+            self._next_question = None
 
         def _wait(self) -> None:
             self._print("  [Enter]", end="")
