@@ -3,7 +3,8 @@
 A violation is explained under the weakest model that it breaks, and the stronger models refer to that one.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from app.checker.check_all_models import Finding
 from app.checker.history import History
@@ -20,6 +21,14 @@ _IMPLIES = {
     "causal": _SESSION_GUARANTEES,
     "causal convergence": _SESSION_GUARANTEES,
 }
+
+
+class Row(NamedTuple):
+    """What a report says about one model."""
+
+    verdict: str
+    sentence: str
+    orders: Sequence[str] = ()
 
 
 def reconciled(findings: Mapping[str, Finding], verdict: Verdict) -> dict[str, Finding]:
@@ -68,16 +77,15 @@ def order_lines(finding: Finding, history: History) -> list[str]:
     return lines
 
 
-def report_lines(findings: Mapping[str, Finding], history: History) -> Iterator[tuple[bool, str]]:
-    """Yield the report's lines in the order of ``findings``, each with whether it is a detail to indent."""
+def report_rows(findings: Mapping[str, Finding], history: History) -> Iterator[tuple[str, Row]]:
+    """Yield each model with its row, in the order of ``findings``."""
     earlier: dict[str, Finding] = {}
     for model, finding in findings.items():
         if weaker := weaker_violated_models(model, findings):
-            yield False, f'{model} violated: because the weaker model "{weaker[0]}" is violated (see below)'
+            yield model, Row("violated", f'because the weaker model "{weaker[0]}" is violated (see below)')
             continue
-        yield False, f"{model} {finding.verdict}: {_sentence(finding, earlier)}"
-        if not _first_with(earlier, finding, "orders"):
-            yield from ((True, line) for line in order_lines(finding, history))
+        orders = [] if _first_with(earlier, finding, "orders") else order_lines(finding, history)
+        yield model, Row(finding.verdict, _sentence(finding, earlier), orders)
         earlier[model] = finding
 
 

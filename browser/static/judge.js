@@ -5,7 +5,7 @@ import { showPart } from "./course.js";
 import { byId, element, showTextChanged, watchTab } from "./dom.js";
 import { Draft } from "./drafts.js";
 import { historyDiagram } from "./history_diagram.js";
-import { findingsInOutput, modelResults, sentence } from "./model_results.js";
+import { modelResults, sentence } from "./model_results.js";
 import { showNotice } from "./notices.js";
 import { saveProgress } from "./progress.js";
 import { Run } from "./run.js";
@@ -16,14 +16,14 @@ const { file, history } = form.elements;
 const EXIT_USAGE = 2;
 const MAX_DRAFT_LENGTH = 100_000; // a longer history comes from a file, and would fill the storage that the assignments need
 const NOT_KEPT = "This browser has not stored your latest changes. Copy your history before you leave or reload this page.";
-let report; // only a history in the textbook's notation has one (browser/runtime/textbook_report.py)
+let result; // see browser/runtime/check_history.py
 let checkedText;
 let checkedOptions;
 let fileText;
 
 class CheckerRun extends Run {
   hear(news) {
-    if (news.report) report = JSON.parse(news.report);
+    if (news.result) result = JSON.parse(news.result);
     if (news.failed !== undefined) byId("full-output").open = true;
     super.hear(news);
   }
@@ -83,7 +83,7 @@ function replaceHistory(text, question) {
 }
 
 function start(order) {
-  report = undefined;
+  result = undefined;
   checkedText = history.value;
   checkedOptions = chosenOptions().join();
   markOldResult();
@@ -95,24 +95,22 @@ function start(order) {
 }
 
 function showResult({ status, text }) {
-  const verdict = /^VERDICT (held|violated|in doubt): (?:not linearizable: )?(.*)$/m.exec(text);
+  const { verdict, refusal, remarks, whyNoFindings, findings, diagram: report } = result ?? {};
   if (!verdict) {
-    const cause = text.trim().replace(/^checker: (\/history: )?/, "");
-    if (status === EXIT_USAGE) summarize("bad", `The history was not checked. ${sentence(cause)}`);
+    if (status === EXIT_USAGE) summarize("bad", `The history was not checked. ${sentence(refusal || text.trim())}`);
     else byId("full-output").open = true;
     return;
   }
-  for (const [, note] of text.matchAll(/^(?:HINT|NOTE) (.*)$/gm)) byId("results").append(element("p", { class: "callout warn" }, sentence(note)));
+  for (const note of remarks) byId("results").append(element("p", { class: "callout warn" }, sentence(note)));
   if (report) {
     const diagram = historyDiagram(report);
     byId("results").append(diagram.element, modelResults(report.findings, { onWitness: diagram.mark, defines: true }));
   } else {
     const [style, title] = {
       held: ["good", "✓ Linearizable."], violated: ["bad", "✗ Not linearizable."], "in doubt": ["warn", "? Inconclusive."],
-    }[verdict[1]];
-    const remark = /^the other models cannot be checked.*$/m.exec(text);
-    summarize(style, `${title} ${sentence(verdict[2])} ${remark ? sentence(remark[0]) : ""}`);
-    byId("results").append(modelResults(findingsInOutput(text), { defines: true }));
+    }[verdict.outcome];
+    summarize(style, `${title} ${sentence(verdict.sentence)} ${whyNoFindings && sentence(whyNoFindings)}`);
+    byId("results").append(modelResults(findings, { defines: true }));
   }
   const isTaskDone = linked || report?.findings.sequential?.verdict === "violated";
   if (isTaskDone) saveProgress("models", "write", { done: true });

@@ -75,17 +75,6 @@ export function sentence(phrase) {
 }
 
 /**
- * Returns the findings in the checker's printed output. They have no witnesses.
- * @param {string} output
- * @returns {Record<string, Finding>}
- */
-export function findingsInOutput(output) {
-  const lines = [...output.matchAll(/^([a-z -]+?) (held|violated|undecided): (.*)((?:\n {4}.*)*)$/gm)];
-  return Object.fromEntries(lines.map(([, model, verdict, reason, details]) =>
-    [model, { verdict, sentence: reason, witness: [], rule: "", orders: details.split("\n    ").slice(1) }]));
-}
-
-/**
  * Lists findings, from the strongest model to the weakest.
  * @param {Record<string, Finding>} findings
  * @param {object} [options]

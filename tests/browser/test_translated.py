@@ -129,11 +129,12 @@ def test_the_editors_completions_are_not_translated(page, site):
 
 def test_an_explaining_order_is_not_translated_but_its_label_is(page, site):
     block_python(page).goto(f"{site}/judge.html")
-    show_results = """async (output) => {
-        const { findingsInOutput, modelResults } = await import("./tab/model_results.js");
-        document.body.append(modelResults(findingsInOutput(output)));
+    show_results = """async (findings) => {
+        const { modelResults } = await import("./tab/model_results.js");
+        document.body.append(modelResults(findings));
     }"""
-    page.evaluate(show_results, "sequential held: one order explains all reads\n    order: Bob:W(x)red")
+    finding = {"verdict": "held", "sentence": "all is well", "witness": [], "orders": ["order: Bob:W(x)red"]}
+    page.evaluate(show_results, {"sequential": finding})
     translate(page)
     assert page.text_content(".explaining-order").startswith("redrO: Bob:W(x)red")
 

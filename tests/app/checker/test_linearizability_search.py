@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from app.checker.check_all_models import judge_all
-from app.checker.command_line import load_recording
+from app.checker.command_line import read_input
+from app.checker.formats import read_recording
 from app.checker.history import History, HistoryError
 from app.checker.linearizability import check_register, check_registers
 from tests.app.checker.making import SECOND, read, write
@@ -107,7 +108,7 @@ def test_jepsen_etcd_histories_get_their_known_verdicts():
     answers = dict(line.split(" ", 1) for line in (folder / "answers.txt").read_text().splitlines())
     assert answers
     for name, answer in answers.items():
-        verdict = check_registers(load_recording(str(folder / name)).history)
+        verdict = check_registers(read_recording(read_input(str(folder / name))).history)
         assert verdict.outcome == {"linearizable": "held", "not linearizable": "violated"}[answer], name
         assert verdict.outcome == "held" or not is_linearizable(verdict.witness), name
 

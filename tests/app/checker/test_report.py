@@ -6,7 +6,7 @@ import re
 import pytest
 
 from app.checker.history import History
-from app.checker.report import report_lines
+from app.checker.report import report_rows
 from tests.app.checker.implications import ARROWS, findings, random_history
 
 
@@ -22,8 +22,8 @@ def violations():
     found = []
     for _ in range(300):
         history = History.of(random_history(chance))
-        lines = [line for _, line in report_lines(findings(history), history)]
-        sentences = dict(re.findall(r"^([a-z -]+) violated: (.*)", "\n".join(lines), re.M))
+        rows = report_rows(findings(history), history)
+        sentences = {model: row.sentence for model, row in rows if row.verdict == "violated"}
         found += [(model, sentence, set(sentences)) for model, sentence in sentences.items()]
     assert len(found) > 300
     return found
