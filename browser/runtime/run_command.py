@@ -41,6 +41,7 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
     """Run a demo as ``python SCRIPT --simulated --seed SEED OPTIONS --timeline TIMELINE`` would."""
     # A demo uses few of the models that it imports, so each model's validator is built on first use.
     pydantic.BaseModel.model_config["defer_build"] = True
+    sys.path.append(str(Path(script).parent))  # for the script's own modules, and its questions
     begin(seed)
     from app.demo import console_output, demo_run
     from app.lesson.questions import QUESTIONS
@@ -76,7 +77,6 @@ def demo(script: str, seed: int, options: list[str], timeline: str) -> NoReturn:
             run_sync(js.outside.next())
 
     vars(demo_run).update(Story=Story, has_lab=lambda: False)  # a page cannot run the lab's commands
-    sys.path.append(str(Path(script).parent))  # lets the script import modules from its own folder
     play(seed, script, *options, *(["--timeline", timeline] if timeline else []))
 
 

@@ -77,6 +77,14 @@ def test_demo_can_be_stepped_through_by_keyboard(tab, site):
     assert "NAIVE" not in text(tab)
 
 
+def test_a_course_modules_demo_asks_its_question(tab, site):
+    tab.goto(f"{site}/demos.html?demo=commit&seed=7&step=on")
+    while not tab.locator(f"#question:visible, {VERDICT}").count():
+        tab.locator(f"#enter:visible, {VERDICT}").first.wait_for()
+        tab.keyboard.press("Enter")
+    assert "Predict: " in text(tab)
+
+
 def test_each_download_of_the_site_delivers_its_file(tab, site):
     tab.goto(f"{site}/homework.html?assignment=quorum")
     tab.locator(".cm-content").wait_for()
