@@ -5,6 +5,7 @@ import re
 import shlex
 import subprocess
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -12,6 +13,8 @@ from app.os_support import REPRODUCIBLE_ENVIRONMENT
 from lab.patched_copies import copy_source_tree
 from proof import mutants
 from proof.mutation.runner import run_mutant
+from proof.simulation import command
+from proof.simulation.harness import RunSpec
 from proof.simulation.workloads import WORKLOADS
 from tests.commands import python
 from tests.conftest import ROOT
@@ -107,3 +110,8 @@ def test_two_violations_do_not_share_the_timeline(tmp_path):
     result = python("-c", script, cwd=tree, env=os.environ | REPRODUCIBLE_ENVIRONMENT)
     assert len({*re.findall(r"^timeline +(.*)", result.stdout, re.M)}) == 2, result.stdout + result.stderr
     assert "one, seed 1" in (tree / "seen.html").read_text(encoding="utf-8")
+
+
+def test_runs_are_counted_by_their_seeds_whichever_ends_first():
+    ended = [(SimpleNamespace(spec=RunSpec("quorum", seed)), 0.0) for seed in (7, 5, 6, 9, 8)]
+    assert [run.spec.seed for run, _ in command._in_order(iter(ended), 5)] == [5, 6, 7, 8, 9]
