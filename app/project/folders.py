@@ -14,6 +14,9 @@ SIMULATION_RESULTS = "simulate-results"
 # With this environment variable, no course module is taken from the current directory. The grader sets the
 # variable, because a submission may write any file there.
 IGNORE_CWD = "_LAB_IGNORE_CWD"
+# With this variable, a demo adds its result as JSON. The grader cannot pass --json, because a course module's
+# demo may choose its options itself.
+ADD_REPORT = "_LAB_ADD_REPORT"
 
 # The top-level packages. Each may import only those before it.
 PACKAGES = ("app", "lab", "proof", "homework", "docs", "browser")

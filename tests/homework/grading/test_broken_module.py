@@ -3,9 +3,21 @@
 import pytest
 
 from app.project.folders import FOR_GRADING
+from homework.grading.isolated_run import run_demo
+from homework.grading.rubric import Run
 from lab.patched_copies import copy_source_tree
 from tests.commands import python, surroundings
 from tests.homework.instructor.test_module_handout import SOLUTION
+
+
+@pytest.mark.slow
+def test_a_demo_that_chooses_its_own_options_is_graded(tmp_path):
+    demo = copy_source_tree(tmp_path / "project", FOR_GRADING) / "docs/examples/commit/demo_commit.py"
+    content = demo.read_bytes()
+    demo.unlink()  # the copy may be a link
+    demo.write_bytes(b"import sys; sys.argv[1:] = ['--protocol', 'full', '--operations', '4']\n" + content)
+
+    assert run_demo("commit", tmp_path / "project") == Run()
 
 
 @pytest.mark.slow
