@@ -7,38 +7,60 @@ from collections.abc import Collection
 from pathlib import Path
 
 from app.errors import BadSettingError
+from app.project.protocols import PROTOCOLS
+from lab.exercise_patches import EXERCISES
 from lab.project_files import LIST, listed, project_files, unlisted
 
 # Instructors keep solutions and course modules in the top folder, in homework itself and in docs/examples.
 _SOURCE_FOLDERS = ("app", "browser", "docs", "homework/grading", "homework/instructor", "k8s", "lab", "proof")
 _LOADED_BY_NAME = (".js", ".css", ".html", ".svg", ".png", ".woff2", ".toml", ".json")
-# The project finds each of these modules from a short name, such as that of an assignment.
-_FOUND_BY_SHORT_NAME = re.compile(
-    r"(?:homework/grading|lab/scenarios/protocols|proof/simulation/workloads)/"
-    r"(\w+)_(?:cases|in_place|moves|workload)\.py"
-)
+_WITH_ASSETS = ("app", "browser", "homework")
 _CODE = (".py", ".js", ".css", ".html", ".toml")
 
 
-def require_complete(output: str, folders: Collection[str]) -> None:
+def require_complete(output: str, folders: Collection[str], assignments: Collection[str] = ()) -> None:
     """Refuse an output whose pages or modules load a file that would be left out.
 
     Args:
         output: The name of the output, such as "the handout".
         folders: The folders from which the output takes files.
+        assignments: The names of the output's assignments.
 
     Raises:
         BadSettingError: The list lacks such a file.
     """
-    below = tuple(f"{folder}/" for folder in folders)
-    candidates = [name for name in _unlisted_sources() if name.startswith(below) and not _is_backup(name)]
+    below, needed = tuple(f"{folder}/" for folder in folders), _found_by_short_name(assignments)
+    candidates = [name for name in unlisted(["homework"]) if name in needed] + _unlisted_sources()
+    candidates = [name for name in candidates if name.startswith(below) and not _is_backup(name)]
     published = project_files(folders) if candidates else {}
     code = {
         user: file.read_bytes() for user, file in published.items() if "/" in user and user.endswith(_CODE)
     }
     for name in (name for name in candidates if name not in published):
-        if user := next((user for user in code if re.search(_mention(name, user), code[user])), None):
+        readers = () if name.startswith("docs/") else code  # a page links to the manual as the site builds it
+        users = (user for user in readers if re.search(_mention(name, user), code[user]))
+        if user := needed.get(name) or next(users, None):
             raise BadSettingError(f"{output} would lack {name}, which {user} needs: add it to {LIST}")
+
+
+def _found_by_short_name(assignments: Collection[str]) -> dict[str, str]:
+    """Return the files that the project finds from a short name, each with what needs it."""
+    needed: dict[str, str] = {}
+    paths: tuple[str, ...]
+    for name in assignments:
+        paths = (
+            f"homework/{name}.py",
+            f"homework/grading/{name}_cases.py",
+            f"homework/grading/{name}_in_place.py",
+        )
+        needed |= dict.fromkeys(paths, f"the assignment {name}")
+    for name, parts in PROTOCOLS.items():
+        paths = f"lab/scenarios/protocols/{parts.moves}.py", f"proof/simulation/workloads/{name}_workload.py"
+        needed |= dict.fromkeys(paths, f"the protocol {name}")
+    for name in EXERCISES:
+        paths = tuple(f"docs/exercises/{name}.{suffix}" for suffix in ("patch", "py", "txt"))
+        needed |= dict.fromkeys(paths, f"the exercise {name}")
+    return needed
 
 
 def _unlisted_sources() -> list[str]:
@@ -55,7 +77,7 @@ def _is_backup(name: str) -> bool:
 def _mention(name: str, user: str) -> bytes:
     """Return a pattern for the ways in which the file ``user`` can load ``name`` without an import."""
     file, quoted = Path(name), [name]
-    if name.endswith(_LOADED_BY_NAME) and file.parts[0] == Path(user).parts[0]:
+    if name.endswith(_LOADED_BY_NAME) and file.parts[0] == Path(user).parts[0] in _WITH_ASSETS:
         quoted.append(file.name)
     if user == "app/viewer/assets.py" and name.startswith("app/viewer/"):  # it adds ".js" itself
         quoted.append(file.name.removesuffix(".js"))
@@ -64,10 +86,8 @@ def _mention(name: str, user: str) -> bytes:
     if file.suffix == ".py" and file.parent == Path(user).parent:
         quoted += [file.name, f"{{__package__}}.{file.stem}"]
         quoted += [file.stem] if "_" in file.stem else []  # a single word may mean anything
-    if user == "lab/exercise_patches.py" and name.startswith("docs/exercises/"):
-        quoted.append(file.stem)
-    if found := _FOUND_BY_SHORT_NAME.fullmatch(name):
-        quoted += [found[1], file.stem]
+    if name.startswith("proof/simulation/workloads/") and user.endswith("_cases.py"):
+        quoted.append(file.name.removesuffix("_workload.py"))
     return os.fsencode(rf"""["'/(]({"|".join(map(re.escape, quoted))})["')?#:]""")
 
 

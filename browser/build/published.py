@@ -24,6 +24,9 @@ def lessons() -> dict[str, Path]:
 
 
 def assignments() -> list[str]:
-    """Return the names of the built-in assignments, and of those of the published modules."""
-    private = course_modules.companion_modules("_cases").keys() - scripts().keys()
-    return [name for name in isolated_run.ASSIGNMENTS if name not in private]
+    """Return the names of the published modules' assignments, and of the listed built-in ones."""
+    return [name for name in isolated_run.ASSIGNMENTS if _is_public(name)]
+
+
+def _is_public(name: str) -> bool:
+    return is_listed(isolated_run.starter_file(name)) if isolated_run.is_built_in(name) else name in scripts()

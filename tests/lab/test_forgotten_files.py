@@ -4,6 +4,8 @@ import pytest
 
 from app.errors import BadSettingError
 from browser.build import published
+from homework.grading import isolated_run
+from homework.instructor import gradescope
 from lab import course_modules, forgotten_files, project_files
 from lab.project_files import LIST, list_text
 
@@ -13,18 +15,19 @@ PAGE = {
     "app/viewer/assets.py": 'MODULES = ("tabs",)',
     "homework/grading/rubric.py": 'load("limits.toml")',
     "homework/grading/grader.py": 'run("homework.grading.runner"), import_module(f"{__package__}.extra")',
-    "lab/exercise_patches.py": 'EXERCISES = {"ack_first": "quorum"}',
+    "app/web/static/links.js": 'link("docs/tutorial.html"), show("exam")',
     "demo_cache.py": "",
 }
 NEEDED = [
     *("app/web/static/logs.js", "app/web/static/vote.html", "app/web/static/names.json"),
     *("app/viewer/static/tabs.js", "homework/grading/limits.toml"),
     *("homework/grading/runner.py", "homework/grading/extra.py", "homework/grading/quorum_in_place.py"),
-    "docs/exercises/ack_first.patch",
+    *("docs/exercises/ack_first.patch", "homework/quorum.py", "lab/scenarios/protocols/quorum_moves.py"),
 ]
 PRIVATE = [
     *("app/web/static/my_logs.js", "app/web/static/old/page.js", "app/runner.py"),
     *("homework/grading/exam_cases.py", "homework/grading/quorum.py", "docs/exercises/exam.patch"),
+    *("homework/exam.py", "docs/exercises/ack_first.md", "docs/exercises/quorum.txt", "docs/tutorial.html"),
 ]
 FOLDERS = ["app", "docs", "homework", "lab"]
 
@@ -70,14 +73,14 @@ def test_an_output_that_would_miss_a_file_is_refused(add, name):
     add(name)
 
     with pytest.raises(BadSettingError, match=f"lack {name}"):
-        forgotten_files.require_complete("the handout", FOLDERS)
+        forgotten_files.require_complete("the handout", FOLDERS, ["quorum"])
 
 
 @pytest.mark.parametrize("name", PRIVATE)
 def test_a_private_file_that_nothing_loads_stays_out_without_a_refusal(add, name):
     add(name)
 
-    forgotten_files.require_complete("the handout", FOLDERS)
+    forgotten_files.require_complete("the handout", FOLDERS, ["quorum"])
 
     assert name not in project_files.project_files()
 
@@ -95,6 +98,19 @@ def test_the_site_has_no_questions_that_lie_beside_a_private_demo(add, tmp_path,
     monkeypatch.setattr(course_modules, "scripts", lambda: demos)
 
     assert (list(published.scripts()), published.lessons()) == (["cache"], {})
+
+
+def test_an_autograder_without_its_adapter_is_refused(add, tmp_path):
+    add("homework/grading/quorum_in_place.py")
+
+    with pytest.raises(BadSettingError, match=r"lack homework/grading/quorum_in_place\.py"):
+        gradescope.write("quorum", tmp_path / "quorum.zip", "")
+
+
+def test_the_site_leaves_out_a_draft_of_a_built_in_assignment(monkeypatch):
+    monkeypatch.setattr(isolated_run, "ASSIGNMENTS", ("quorum", "exam"))
+
+    assert published.assignments() == ["quorum"]
 
 
 def test_a_copy_of_a_job_is_not_published(add, tmp_path):
