@@ -86,8 +86,8 @@ def _mention(name: str, user: str) -> bytes:
     if file.suffix == ".py" and file.parent == Path(user).parent:
         quoted += [file.name, f"{{__package__}}.{file.stem}"]
         quoted += [file.stem] if "_" in file.stem else []  # a single word may mean anything
-    if name.startswith("proof/simulation/workloads/") and user.endswith("_cases.py"):
-        quoted.append(file.name.removesuffix("_workload.py"))
+    if name.startswith("proof/simulation/workloads/") and Path(user).stem.endswith("_cases"):
+        quoted.append(file.stem.removesuffix("_workload"))  # an assignment names its workload
     return os.fsencode(rf"""["'/(]({"|".join(map(re.escape, quoted))})["')?#:]""")
 
 
