@@ -86,7 +86,7 @@ def _mention(name: str, user: str) -> bytes:
     if file.suffix == ".py" and file.parent == Path(user).parent:
         quoted += [file.name, f"{{__package__}}.{file.stem}"]
         quoted += [file.stem] if "_" in file.stem else []  # a single word may mean anything
-    if name.startswith("proof/simulation/workloads/") and Path(user).stem.endswith("_cases"):
+    if file.match("proof/simulation/workloads/*_workload.py") and Path(user).stem.endswith("_cases"):
         quoted.append(file.stem.removesuffix("_workload"))  # an assignment names its workload
     return os.fsencode(rf"""["'/(]({"|".join(map(re.escape, quoted))})["')?#:]""")
 

@@ -80,9 +80,9 @@ def test_demo_can_be_stepped_through_by_keyboard(tab, site):
 def test_a_course_modules_demo_asks_its_question(tab, site):
     tab.goto(f"{site}/demos.html?demo=commit&seed=7&step=on")
     while not tab.locator(f"#question:visible, {VERDICT}").count():
-        tab.locator(f"#enter:visible, {VERDICT}").first.wait_for()
+        tab.locator(f"#enter:visible, #question:visible, {VERDICT}").first.wait_for()
         tab.keyboard.press("Enter")
-    assert "Predict: " in text(tab)
+    assert tab.locator("#question").is_visible(), tab.locator("#text").text_content()
 
 
 def test_each_download_of_the_site_delivers_its_file(tab, site):
