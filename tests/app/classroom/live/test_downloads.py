@@ -1,10 +1,12 @@
 """These tests check that each download link of the web UI delivers its file, or says why not."""
 
+import itertools
 import json
 
 import pytest
 
 pytestmark = pytest.mark.slow
+_numbers = itertools.count()
 
 
 def saved(page, control):
@@ -40,14 +42,15 @@ def test_each_download_link_delivers_its_file(tab):
 
 @pytest.fixture
 def with_result(tab):
-    tab.send(b"red green red", "gr\u00f6\u00dfe.txt", "wordcount")
+    # The page shows the previous test's job at first, which must not pass for this one.
+    tab.send(b"red green red", f"gr\u00f6\u00dfe-{next(_numbers)}.txt", "wordcount")
     tab.follows("Done")
     return tab
 
 
 def test_a_result_is_named_after_the_upload(with_result):
     name, counts = saved(with_result.page, with_result.page.locator("#result a"))
-    assert (name, b"green" in counts) == ("gr\u00f6\u00dfe.json", True)
+    assert (name, b"green" in counts) == (with_result.sent.replace(".txt", ".json"), True)
 
 
 def test_a_download_without_a_master_says_so(with_result):

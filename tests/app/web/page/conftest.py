@@ -122,6 +122,7 @@ class Tab:
 
     def follows(self, *words):
         """Wait until the page shows the uploaded job, with these words in its state."""
+        self.says("#said", f"{self.sent} was stored")  # the job's events can overtake the response
         self.says("#job-name", self.sent)
         self.says("#job-state", *words)
 
