@@ -65,7 +65,9 @@ def describe(error: BaseException) -> str:
 
 
 def _is_library(file: Path) -> bool:
-    """Return whether a file is Python's or a package's. An installed copy of this project is neither."""
+    """Return whether a file is Python's, a package's or the site's. An installed ``app`` is none of these."""
+    if file.is_relative_to(TOP / "browser"):  # the site's runtime raises inside a student's endless loop
+        return True
     in_package = not {"site-packages", "dist-packages"}.isdisjoint(file.parts)
     is_standard = file.is_relative_to(Path(traceback.__file__).parent) or file.name.startswith("<frozen")
     return (in_package or is_standard) and not file.is_relative_to(TOP / "app")

@@ -186,7 +186,7 @@ def test_a_loop_that_is_endless_only_in_the_simulation_fails_that_step(page, sit
     replace_code(page, ENDLESS_IN_SIMULATION)
     submit(page)
     page.locator("[data-step=simulation] .badge.bad").wait_for()
-    assert "The loop near line 3 does not end" in page.locator("#grading").inner_text()
+    assert "line 3 does not end. (quorum.py, line 3)" in page.locator("#grading").inner_text()
 
 
 def test_grading_ends_code_that_is_endless_without_a_loop(page, site):
