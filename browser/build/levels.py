@@ -34,7 +34,7 @@ _CODE = ("app/**/*.py", "lab/scenarios/**/*.py", "lab/simulated/*.py", "docs/exe
 
 @cache
 def _code_digest() -> str:
-    files = [file for pattern in _CODE for file in sorted(TOP.glob(pattern))]
+    files = [file for pattern in _CODE for file in sorted(TOP.glob(pattern)) if file.name[0] != "."]
     files += [BUILD / "level_graphs.py", TOP / "requirements.lock"]
     return hashlib.sha256(b"".join(file.read_bytes() for file in files)).hexdigest()
 
