@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from app.command_hints import command_hint
 from app.project.simulation_errors import PreparationError
 from homework.grading.case_runner import function_names
 from homework.grading.isolated_run import is_built_in, load_assignment, replace_reference, restore_reference
@@ -13,9 +14,14 @@ from homework.grading.submission import has_reference, reference_functions
 
 
 class BrokenModuleError(PreparationError):
-    """A course module's simulation or demo fails with its own reference solution."""
+    """A course module's simulation or demo fails with the reference solution of the assignment ``name``."""
 
-    remedy = "Repair the module, until its demo and its simulation end with VERDICT held"
+    def __init__(self, name: str) -> None:
+        super().__init__(f"the course module {name} fails with its reference solution too")
+        assignment = load_assignment(name)
+        demo = command_hint("demo", f"{assignment.demo} --simulated")
+        simulate = command_hint("simulate", f"--workload {assignment.world}")
+        self.remedy = f"Repair the module, until `{demo}` and `{simulate}` end with VERDICT held"
 
 
 def culprits(functions: Sequence[str], fails: Callable[[Sequence[str]], bool]) -> tuple[str, ...]:
@@ -92,9 +98,7 @@ class FunctionRuns:
         if run.failure and not is_built_in(self._name):
             restore_reference(self._name, self._workdir)
             if perform(None).failure:  # its text could name a secret seed
-                raise BrokenModuleError(
-                    f"the course module {self._name} fails with its reference solution too"
-                )
+                raise BrokenModuleError(self._name)
         if not run.failure or not can_separate:
             return run
         return replace(run, functions=culprits(remaining, lambda some: bool(run_with(some).failure)))
