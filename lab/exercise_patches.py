@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from lab.course_modules import scripts
+from lab.course_modules import patches, scripts
 from lab.patched_copies import read_patch
 
 # The workload and the broken guarantee of each patch in docs/exercises. Those patches have no comment,
@@ -31,8 +31,7 @@ EXERCISES = {
 
 def module_patches(module: str) -> dict[str, Path]:
     """Return the patches next to a course module's demo, by their names without the module's name."""
-    found = scripts()[module].parent.glob(f"{module}_*.patch")
-    return dict(sorted((patch.stem.removeprefix(f"{module}_"), patch) for patch in found))
+    return {patch.stem.removeprefix(f"{module}_"): patch for patch in patches(scripts()[module])}
 
 
 def broken_guarantee(patch: Path) -> str:

@@ -13,6 +13,9 @@ from lab.project_files import is_listed, project_files
 
 def scripts() -> dict[str, Path]:
     """Return the demo of each published module, by its name."""
+    for folder in course_modules.example_folders():
+        for demo in filter(is_listed, folder.glob("demo_*.py")):
+            course_modules.require_unique(demo.stem.removeprefix("demo_"))
     return {name: demo for name, demo in course_modules.scripts().items() if is_listed(demo)}
 
 

@@ -5,12 +5,31 @@ import re
 from collections.abc import Collection
 from pathlib import Path
 
+from app.project.folders import EXAMPLES, TOP
 from homework.grading.case_runner import function_names
 from homework.grading.isolated_run import demo_file, starter_file
 from homework.grading.module_error import ModuleError
 from homework.grading.submission import load_assignment, reference_functions
 from homework.grading.submission.reference import has_adapters
-from lab.course_modules import path_in_copy
+from lab.course_modules import AmbiguousModuleError, files, path_in_copy, require_unique
+from lab.project_files import project_files
+
+
+def check_name(name: str) -> None:
+    """Raise ModuleError if two course modules have this name."""
+    try:
+        require_unique(name)
+    except AmbiguousModuleError as error:
+        raise ModuleError(error.cause, error.remedy) from None
+
+
+def unpublished_files(name: str) -> list[str]:
+    """Return the paths of the files in the folder of a module in docs/examples that are not its parts."""
+    if not (folder := starter_file(name).parent).is_relative_to(EXAMPLES):
+        return []
+    published = {*project_files(modules=[name]).values()}
+    present = files([folder.relative_to(TOP).as_posix()])
+    return [path for path, file in present.items() if file.is_relative_to(folder) and file not in published]
 
 
 def check_files(name: str, graded: Path, workdir: Path) -> bool:

@@ -118,3 +118,39 @@ def test_a_copy_of_a_job_is_not_published(add, tmp_path):
     (tmp_path / "app/jobs/wordcount copy.py").write_text("from app.jobs.job import Job", encoding="utf-8")
 
     assert "app/jobs/wordcount copy.py" not in project_files.project_files()
+
+
+def test_a_private_modules_patch_is_no_part_of_a_module_with_a_shorter_name(add):
+    add("cache_bug.patch", "demo_cache_exam.py", "cache_exam_bug.patch")
+
+    assert [name for name in project_files.project_files() if name.endswith(".patch")] == ["cache_bug.patch"]
+
+
+def test_a_hidden_file_is_no_page_of_the_site(add):
+    add("browser/static/._index.html")
+
+    assert "browser/static/._index.html" not in project_files.project_files()
+
+
+@pytest.mark.parametrize(
+    "path", ['HERE / "data" / "a.txt"', 'os.path.join(HERE, "data", "a.txt")', 'Path("data", "a.txt")']
+)
+def test_a_module_can_write_the_path_of_its_data_in_parts(add, tmp_path, path):
+    add("data/a.txt", "data/grades.txt")
+    (tmp_path / "demo_exam.py").write_text(f"open({path})", encoding="utf-8")
+
+    assert project_files.module_files(tmp_path, ["exam"]) == {
+        tmp_path / "demo_exam.py",
+        tmp_path / "data/a.txt",
+    }
+
+
+def test_the_site_refuses_a_backup_that_would_hide_a_published_module(add, tmp_path, monkeypatch):
+    demos = ["docs/examples/bank/demo_bank.py", "docs/examples/bank_old/demo_bank.py"]
+    add(*demos)
+    (tmp_path / LIST).write_text(list_text(demos[:1]), encoding="utf-8")
+    monkeypatch.setattr(course_modules, "TOP", tmp_path)
+    monkeypatch.setattr(course_modules, "EXAMPLES", tmp_path / "docs" / "examples")
+
+    with pytest.raises(BadSettingError, match="bank_old both have"):
+        published.scripts()

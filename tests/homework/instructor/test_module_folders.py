@@ -1,0 +1,143 @@
+"""These tests check that a module's copies, data files and place change neither a grade nor a handout."""
+
+import shutil
+import zipfile
+
+import pytest
+
+from lab import project_files
+from tests.commands import python, surroundings
+from tests.homework.instructor.test_module_handout import RESULTS, SOLUTION, files_with
+
+pytestmark = pytest.mark.slow
+# Each test case has a bank that is ready, so only the simulation and the demo find this mistake.
+WRONG = f"""{SOLUTION}
+correct = decision
+def decision(states):
+    return correct(states) if "ready" in states else "committed"
+"""
+NEEDS_DATA = """
+from pathlib import Path
+NAMES = (Path(__file__).parent / {path}).read_text()
+"""
+
+
+@pytest.fixture
+def top(tmp_path):
+    """A copy of the project's own files."""
+    for name, file in project_files.project_files().items():
+        (tmp_path / "top" / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(file, tmp_path / "top" / name)
+    return tmp_path / "top"
+
+
+@pytest.fixture
+def module(top):
+    return top / "docs" / "examples" / "commit"
+
+
+@pytest.fixture
+def run(top):
+    """A function that runs a module of the copy, by default in the top folder."""
+    return lambda *words, cwd=top: python(
+        "-m", *words, cwd=cwd, env=surroundings() | {"PYTHONPATH": str(top)}
+    )
+
+
+@pytest.fixture(params=["in docs/examples", "elsewhere"])
+def working_folder(request, module, tmp_path):
+    """The module's own folder, or a copy with the same name outside the project."""
+    return module if request.param == "in docs/examples" else shutil.copytree(module, tmp_path / "commit")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "homework commit",
+        "homework handout out --only commit",
+        "homework autograder gradescope commit",
+        "proof simulate --workload commit --seeds 1",
+    ],
+)
+def test_a_name_that_a_backup_makes_ambiguous_is_refused(module, run, command):
+    shutil.copytree(module, module.with_name("commit_old"))
+
+    process = run(*command.split())
+
+    assert process.returncode in (2, 4)
+    assert "docs/examples/commit and docs/examples/commit_old both have demo_commit.py" in process.stderr
+
+
+def test_a_backup_brings_no_reference_into_the_handout_of_another_assignment(module, run, tmp_path):
+    shutil.copytree(module, module.with_name("commit_old"))
+
+    assert run("homework", "handout", tmp_path / "out", "--only", "quorum").returncode == 0
+    assert files_with(RESULTS, tmp_path / "out") == []
+
+
+def test_a_handout_from_inside_the_modules_folder_has_no_reference(working_folder, run, tmp_path):
+    assert (
+        run("homework", "handout", tmp_path / "out", "--only", "commit", cwd=working_folder).returncode == 0
+    )
+    assert files_with(RESULTS, tmp_path / "out") == []
+
+
+def test_a_wrong_solution_fails_the_simulation_inside_the_modules_folder(working_folder, run, tmp_path):
+    (tmp_path / "wrong.py").write_text(WRONG, encoding="utf-8")
+
+    process = run("homework", "commit", tmp_path / "wrong.py", cwd=working_folder)
+
+    assert process.returncode == 1
+    assert "SCORE 75 of 100" in process.stdout
+    assert '{"demo"' not in process.stdout
+
+
+def add_data(module, file, path):
+    (module / "data").mkdir()
+    (module / "data" / "names.txt").write_text("ada", encoding="utf-8")
+    code = (module / file).read_text(encoding="utf-8")
+    head, separator, rest = code.partition("\n\n\n")
+    (module / file).write_text(head + NEEDS_DATA.format(path=path) + separator + rest, encoding="utf-8")
+
+
+def test_an_autograder_has_a_data_file_whose_path_is_written_in_parts(module, run, tmp_path):
+    add_data(module, "demo_commit.py", '"data" / "names.txt"')
+    (module / "data" / "grades.txt").touch()
+
+    assert run("homework", "autograder", "gradescope", "commit", tmp_path / "a.zip").returncode == 0
+    with zipfile.ZipFile(tmp_path / "a.zip") as archive:
+        data = [name for name in archive.namelist() if "/commit/data/" in name]
+    assert data == ["docs/examples/commit/data/names.txt"]
+
+
+@pytest.mark.parametrize("file", ["demo_commit.py", "commit_cases.py"])
+def test_a_module_that_computes_the_path_of_its_data_is_refused(module, run, tmp_path, file):
+    add_data(module, file, '"data/{}.txt".format("names")')
+
+    process = run("homework", "handout", tmp_path / "out", "--only", "commit")
+
+    assert (process.returncode, (tmp_path / "out").exists()) == (4, False)
+    assert "needs a file that would not be published" in process.stderr
+    assert "names.txt" in process.stderr
+
+
+def test_a_backup_of_test_cases_is_no_assignment_of_the_handout(top, run, tmp_path):
+    shutil.copyfile(top / "homework/grading/quorum_cases.py", top / "homework/grading/old_quorum_cases.py")
+
+    assert run("homework", "handout", tmp_path / "out").returncode == 0
+    assert (tmp_path / "out" / "homework" / "quorum.py").is_file()
+
+
+def test_two_modules_can_have_files_of_the_same_name(module, run, tmp_path):
+    exam = module.with_name("exam")
+    exam.mkdir()
+    for file in module.glob("*.py"):
+        shutil.copyfile(file, exam / file.name.replace("commit", "exam", file.stem != "two_phase_commit"))
+    for folder, name in (module, "commit"), (exam, "exam"):
+        (folder / "sizes.py").write_text(f"{name.upper()} = 1\n", encoding="utf-8")
+        with (folder / f"{name}_cases.py").open("a", encoding="utf-8") as cases:
+            cases.write(f"from sizes import {name.upper()}\n")
+
+    process = run("homework", "handout", tmp_path / "out", "--only", "commit,exam")
+
+    assert process.returncode == 0, process.stderr
