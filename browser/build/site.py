@@ -97,7 +97,7 @@ def install_node_packages() -> None:
 
 def write_python_archives(into: Path) -> None:
     """Write Python's archives. The libraries are compiled only if one of their inputs has changed."""
-    inputs = [*_NODE_INPUTS, *_LIBRARY_INPUTS, *sorted(SHIMS.glob("*.py"))]
+    inputs = [*_NODE_INPUTS, *_LIBRARY_INPUTS, *sorted(SHIMS.glob("[!.]*.py"))]
     with cached(CACHE / "work", inputs, metadata.version("markupsafe")) as is_current:
         write_python(into, reuse_libraries=is_current)
 

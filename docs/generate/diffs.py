@@ -44,7 +44,7 @@ def regenerated(page: str) -> str:
 def main(arguments: list[str]) -> int:
     """Update the page, or only check it if ``arguments`` is ``--check``. Return the exit status."""
     if arguments != ["--check"]:
-        for patch in (TOP / "docs" / "exercises").glob("*.patch"):
+        for patch in (TOP / "docs" / "exercises").glob("[!.]*.patch"):
             patch.write_text(_renumbered(patch.read_text(encoding="utf-8")), encoding="utf-8", newline="\n")
     before = PAGE.read_text(encoding="utf-8")
     after = regenerated(before)

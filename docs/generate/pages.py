@@ -98,7 +98,7 @@ def build(
 def _copy_other_files(into: Path, is_left_out: Callable[[Path], bool]) -> None:
     for file in filter(is_left_out, _STATIC.rglob("*")):  # Sphinx has copied the whole folder
         (into / "_static" / file.relative_to(_STATIC)).unlink(missing_ok=True)
-    for image in filterfalse(is_left_out, (*TOP.glob("docs/**/*.png"), *TOP.glob("docs/**/*.svg"))):
+    for image in filterfalse(is_left_out, (*TOP.glob("docs/**/[!.]*.png"), *TOP.glob("docs/**/[!.]*.svg"))):
         target = into / image.relative_to(TOP)
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(image, target)

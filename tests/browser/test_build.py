@@ -10,7 +10,7 @@ from urllib.parse import unquote, urlsplit
 
 import pytest
 
-from browser.build import output_folder, python_packs, site
+from browser.build import levels, output_folder, python_packs, site
 from browser.build.cache_reuse import cached
 from lab.patched_copies import copy_source_tree
 from tests.commands import ROOT
@@ -108,6 +108,18 @@ def test_a_cached_folder_is_not_reused_after_a_failed_build(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+def test_an_editors_lock_file_is_not_taken_for_code(tmp_path, monkeypatch):
+    (tmp_path / "app").mkdir()
+    (tmp_path / "requirements.lock").touch()
+    monkeypatch.setattr(levels, "TOP", tmp_path)
+    digest = levels._code_digest.__wrapped__
+    before = digest()
+
+    (tmp_path / "app" / ".#settings.py").symlink_to("nowhere")
+
+    assert digest() == before
+
+
 def test_the_licences_include_that_of_workbox(built_site):
     assert "workbox-precaching (MIT)" in (built_site / "licences.txt").read_text(encoding="utf-8")
 
