@@ -106,8 +106,6 @@ def test_a_cached_folder_is_not_reused_after_a_failed_build(tmp_path):
         assert not is_current
 
 
-@pytest.mark.slow
-@pytest.mark.timeout(900)
 def test_an_editors_lock_file_is_not_taken_for_code(tmp_path, monkeypatch):
     (tmp_path / "app").mkdir()
     (tmp_path / "requirements.lock").touch()
@@ -120,6 +118,8 @@ def test_an_editors_lock_file_is_not_taken_for_code(tmp_path, monkeypatch):
     assert digest() == before
 
 
+@pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_the_licences_include_that_of_workbox(built_site):
     assert "workbox-precaching (MIT)" in (built_site / "licences.txt").read_text(encoding="utf-8")
 
