@@ -13,6 +13,7 @@ from pathlib import Path
 from app.errors import AppError
 from app.project.text_files import TextError, read_text
 from lab.course_modules import files, path_in_copy
+from lab.project_files import files_of_loose_modules
 from lab.unified_diff import Mismatch, hunks_by_file, patched
 
 # The archive in which a folder made by ``homework handout`` keeps the code that it hides.
@@ -40,9 +41,10 @@ def copy_source_tree(to: Path, folders: Iterable[str]) -> Path:
 
     Args:
         to: The destination folder.
-        folders: The source folders to copy. The demos and the Python files next to them are copied as well.
+        folders: The source folders to copy. The demos, their data, and the Python files next to them are
+            copied as well.
     """
-    for name, file in files(folders).items():
+    for name, file in (files_of_loose_modules() | files(folders)).items():
         (to / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(file, to / name)
         if file.suffix == ".py":

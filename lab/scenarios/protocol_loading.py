@@ -184,7 +184,7 @@ class _ChangedSources:
 @contextmanager
 def _on_path(folder: Path | None) -> Iterator[None]:
     before = sys.path[:]
-    sys.path += [str(folder)] if folder else []
+    sys.path[:0] = [str(folder)] if folder else []
     try:
         yield
     finally:

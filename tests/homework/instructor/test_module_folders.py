@@ -117,7 +117,7 @@ def test_a_module_that_computes_the_path_of_its_data_is_refused(module, run, tmp
     process = run("homework", "handout", tmp_path / "out", "--only", "commit")
 
     assert (process.returncode, (tmp_path / "out").exists()) == (4, False)
-    assert "needs a file that would not be published" in process.stderr
+    assert "reads a file that would not be published" in process.stderr
     assert "names.txt" in process.stderr
 
 
@@ -141,3 +141,42 @@ def test_two_modules_can_have_files_of_the_same_name(module, run, tmp_path):
     process = run("homework", "handout", tmp_path / "out", "--only", "commit,exam")
 
     assert process.returncode == 0, process.stderr
+
+
+def test_test_cases_that_search_a_folder_for_their_data_are_refused(module, run, tmp_path):
+    (module / "cases").mkdir()
+    (module / "cases" / "one.json").write_text("[]", encoding="utf-8")
+    with (module / "commit_cases.py").open("a", encoding="utf-8") as cases:
+        cases.write("import pathlib\n")
+        cases.write("MORE = [file.read_text() for file in pathlib.Path(__file__).parent.glob('cases/*')]\n")
+
+    process = run("homework", "autograder", "gradescope", "commit", tmp_path / "a.zip")
+
+    assert process.returncode == 4
+    assert "cases/one.json" in process.stderr
+
+
+def test_a_protocols_copy_in_the_top_folder_stays_out_of_the_handout(top, module, run, tmp_path):
+    shutil.copy(module / "two_phase_commit.py", top)
+
+    assert run("homework", "handout", tmp_path / "out", "--only", "commit").returncode == 0
+    assert files_with(RESULTS, tmp_path / "out") == []
+
+
+def test_a_protocols_copy_in_the_top_folder_does_not_run_in_place_of_a_solution(top, module, run, tmp_path):
+    shutil.copy(module / "two_phase_commit.py", top)
+    (tmp_path / "wrong.py").write_text(WRONG, encoding="utf-8")
+
+    assert "SCORE 75 of 100" in run("homework", "commit", tmp_path / "wrong.py").stdout
+
+
+@pytest.mark.parametrize("place", ["top", "elsewhere"])
+def test_a_module_outside_docs_examples_is_graded_with_its_data(module, run, tmp_path, place):
+    add_data(module, "commit_cases.py", '"data" / "names.txt"')
+    shutil.copytree(module, tmp_path / place, dirs_exist_ok=True)
+    shutil.rmtree(module)
+    (tmp_path / "right.py").write_text(SOLUTION, encoding="utf-8")
+
+    process = run("homework", "commit", tmp_path / "right.py", cwd=tmp_path / place)
+
+    assert "SCORE 100 of 100" in process.stdout, process.stderr
