@@ -12,7 +12,7 @@ from lab.project_files import is_listed, project_files
 
 
 def scripts() -> dict[str, Path]:
-    """Return the demo of each published module, by its name."""
+    """Return the demo of each published module, by its name. Refuse a name that two modules have."""
     for folder in course_modules.example_folders():
         for demo in filter(is_listed, folder.glob("demo_*.py")):
             course_modules.require_unique(demo.stem.removeprefix("demo_"))
