@@ -23,7 +23,8 @@ from browser.build.course_files import (
 from browser.build.locations import OWN_PAGES, SOURCE
 from browser.build.published import lessons
 from browser.build.quoted_code import script_of
-from lab.exercise_patches import EXERCISES, module_patches
+from lab.course_modules import patches
+from lab.exercise_patches import EXERCISES
 
 RECORDED_PARTS = ("watch", "predict")
 _LONGEST_TITLE = 40
@@ -140,7 +141,7 @@ def _module_settings(name: str, folder: Path) -> dict[str, Any]:
         "summary": sentence[:1].upper() + sentence[1:] if has_subject else claim,
         "demo": name,
         "folder": folder,
-        "exercises": [patch.stem for patch in module_patches(name).values()],
+        "exercises": [patch.stem for patch in patches(folder / f"demo_{name}.py")],
         "assignments": [name],
     }
 
