@@ -10,8 +10,7 @@ _FUNCTION = 'def {name}(*args, **kwargs):\n    return {helper}("{name}", args, k
 _CLASS = (
     'class {name}:\n    def __new__(cls, *args, **kwargs):\n        return {helper}("{name}", args, kwargs)\n'
 )
-_CALL_YOURS = '''
-
+_CALL_YOURS = '''\
 def _from_{assignment}(name, args, kwargs, loaded={{}}):
     """Call a function of your solution in {assignment}.py, which is loaded at the first call."""
     from app.errors import BadSettingError
@@ -24,6 +23,8 @@ def _from_{assignment}(name, args, kwargs, loaded={{}}):
         return loaded[name](*args, **kwargs)
     except NotImplementedError:
         raise BadSettingError(f"this demo needs your {{name}}: first write it in {assignment}.py") from None
+
+
 '''
 
 
@@ -61,7 +62,9 @@ def remove_reference(assignment: str, names: Collection[str], protocol: Path, ca
     for node in assigned:
         stub = _CLASS if isinstance(node, ast.ClassDef) else _FUNCTION
         changes[node] = stub.format(name=min(_defined(node) & {*names}), helper=f"_from_{assignment}")
-    _rewrite(protocol, changes, _CALL_YOURS.format(assignment=assignment, names=list(names)))
+    for first in assigned[:1]:  # the protocol may call a stub while it is imported
+        changes[first] = _CALL_YOURS.format(assignment=assignment, names=list(names)) + changes[first]
+    _rewrite(protocol, changes, "")
 
 
 def _body(file: Path) -> list[ast.stmt]:

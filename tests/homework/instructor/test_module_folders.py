@@ -180,3 +180,30 @@ def test_a_module_outside_docs_examples_is_graded_with_its_data(module, run, tmp
     process = run("homework", "commit", tmp_path / "right.py", cwd=tmp_path / place)
 
     assert "SCORE 100 of 100" in process.stdout, process.stderr
+
+
+def students_score(run, tmp_path, cwd):
+    """Hand the module out, and return the grader's output for a correct solution in the handout."""
+    assert run("homework", "handout", tmp_path / "out", "--only", "commit", cwd=cwd).returncode == 0
+    next((tmp_path / "out").rglob("commit.py")).write_text(SOLUTION, encoding="utf-8")
+    return python("-m", "homework", "commit", cwd=tmp_path / "out").stdout
+
+
+@pytest.mark.parametrize(
+    ("place", "file"), [("top", "two_phase_commit.py"), ("elsewhere", "commit_cases.py")]
+)
+def test_the_handout_of_a_module_outside_docs_examples_works_with_its_data(
+    module, run, tmp_path, place, file
+):
+    add_data(module, file, '"data" / "names.txt"')
+    shutil.copytree(module, tmp_path / place, dirs_exist_ok=True)
+    shutil.rmtree(module)
+
+    assert "SCORE 100 of 100" in students_score(run, tmp_path, tmp_path / place)
+
+
+def test_a_handouts_protocol_can_call_an_assigned_function_at_its_import(top, module, run, tmp_path):
+    with (module / "two_phase_commit.py").open("a", encoding="utf-8") as protocol:
+        protocol.write('FIRST = decision(["ready"])\n')
+
+    assert "SCORE 100 of 100" in students_score(run, tmp_path, top)

@@ -101,7 +101,8 @@ HELPERS = "SECRET = 7\nLIMIT = 3\n@cache\ndef _helper(): return SECRET\ndef othe
 )
 def test_the_helpers_that_only_the_reference_needs_are_removed(stripped, assigned):
     protocol, _ = stripped(f"{HELPERS}{assigned}\n")
-    assert [ast.unparse(node).split()[:2] for node in ast.parse(protocol).body[:-1]] == [
+    body = [node for node in ast.parse(protocol).body if getattr(node, "name", "") != "_from_bank"]
+    assert [ast.unparse(node).split()[:2] for node in body] == [
         ["LIMIT", "="],
         ["def", "other():"],
         [assigned.split()[0], "decide(*args," if assigned.startswith("def") else "decide:"],
