@@ -60,6 +60,13 @@ def test_a_correct_solution_runs_the_demo_and_gets_full_marks(handout, tmp_path)
 
 
 @pytest.mark.slow
+def test_the_simulation_of_a_demo_that_stops_for_an_unwritten_function_names_the_demo(handout):
+    process = python("-m", "proof", "simulate", "--workload", "commit", "--seeds", "1", cwd=handout)
+    assert process.returncode == 4
+    assert "demo_commit.py has stopped with an error" in process.stdout
+
+
+@pytest.mark.slow
 def test_the_grader_reads_and_names_the_file_of_the_readme(handout):
     process = python("-m", "homework", "commit", cwd=handout)
     assert f"grading {handout / 'docs' / 'examples' / 'commit' / 'commit.py'}" in process.stderr
