@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-AXE = "axe-core@4.14.1"
+AXE = "axe-core@4.14.2"
 # If a browser is required, a missing tool fails the test instead of skipping it.
 PROMISED = bool(os.environ.get("CI")) or os.environ.get("REQUIRE_BROWSER") == "1"
 
