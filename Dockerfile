@@ -1,7 +1,7 @@
 # This image contains the worker and the demos. To build it, run: docker build -t zk-app:latest .
 # The file uses only the syntax of Docker's classic builder, so the build needs no plugin.
-# To pin the base image by digest, add --build-arg BASE=python:3.13-slim@sha256:... (see k8s/hardening).
-ARG BASE=python:3.13-slim
+# To pin the base image by digest, add --build-arg BASE=python:3.15-slim@sha256:... (see k8s/hardening).
+ARG BASE=python:3.15-slim
 FROM ${BASE}
 
 # To use a mirror of PyPI, add --build-arg PIP_INDEX_URL=https://...

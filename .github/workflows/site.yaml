@@ -26,13 +26,15 @@ jobs:
   site:
     needs: settings
     if: needs.settings.outputs.source == 'workflow'
-    runs-on: ubuntu-latest # this runner has npm, and Chrome to draw the diagrams
+    runs-on: ubuntu-latest # this runner has Chrome to draw the diagrams
     timeout-minutes: 20
     environment: {name: github-pages, url: "${{ steps.deployment.outputs.page_url }}"}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
-        with: {python-version: "3.13"}
+        with: {python-version: "3.15"}
+      - uses: actions/setup-node@v6
+        with: {node-version: 26}
       - run: make site
       - uses: actions/upload-pages-artifact@v5
         with: {path: site}

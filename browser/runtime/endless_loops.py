@@ -3,11 +3,10 @@
 It counts the rounds of loops instead of the time, so a slow device gets the same result.
 """
 
-import sys
 from collections import Counter
 from collections.abc import Callable
+from sys import monitoring
 from types import CodeType
-from typing import Any
 
 _MAX_ROUNDS = 1_000_000  # in one call of a function. Correct code needs a few thousand.
 
@@ -19,7 +18,6 @@ def stop_endless_loops(path: str, stop: Callable[[str], object]) -> None:
         path: The file, relative to the project's folder.
         stop: Called with a sentence that names the loop. Later calls of that function get no more rounds.
     """
-    monitoring: Any = vars(sys)["monitoring"]  # the browser's Python has it, but 3.11 does not
     tool, events, rounds = monitoring.PROFILER_ID, monitoring.events, Counter[str]()
 
     def begin(code: CodeType, _offset: int) -> object:

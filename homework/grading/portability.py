@@ -1,13 +1,10 @@
 """This module warns about code that works with the student's Python, but may not work with the grader's.
 
-The course site has Python 3.14. An instructor may grade with any version from 3.11 on, and without the
-packages that a student has installed.
+The course site has Python 3.14, and an instructor grades without the packages that a student has installed.
 """
 
 import ast
-import io
 import sys
-import tokenize
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,20 +12,12 @@ from pathlib import Path
 from app.project.folders import FOR_GRADING
 from homework.grading.isolated_run import starter_file
 
-_OLDEST = (3, 11)
 _ALWAYS_INSTALLED = {*FOR_GRADING, "eventlet", "kazoo", "pydantic"}
-# The parts of the standard library that a solution or an editor's automatic import might use, and that some
-# supported version or the grading image lacks.
+# The parts of the standard library that a solution or an editor's automatic import might use, and that the
+# course site or the grading image lacks.
 _NOT_EVERYWHERE = {
-    "annotationlib", "compression", "concurrent.interpreters", "string.templatelib",
-    "collections.abc.Buffer", "copy.replace", "functools.Placeholder", "heapq.heapify_max",
-    "heapq.heappop_max", "heapq.heappush_max", "itertools.batched", "math.fma", "math.sumprod",
-    "operator.is_none", "operator.is_not_none", "typing.NoDefault", "typing.ReadOnly", "typing.TypeAliasType",
-    "typing.TypeIs", "typing.override", "uuid.NIL", "uuid.uuid6", "uuid.uuid7", "uuid.uuid8",
-    "warnings.deprecated",
-    "aifc", "asynchat", "asyncore", "audioop", "cgi", "cgitb", "chunk", "crypt", "distutils", "imghdr", "imp",
-    "lib2to3", "mailcap", "msilib", "nis", "nntplib", "ossaudiodev", "pipes", "smtpd", "sndhdr", "spwd",
-    "sunau", "telnetlib", "uu", "xdrlib",
+    "math.fmax", "math.fmin", "math.integer", "math.isnormal", "math.issubnormal", "math.signbit",
+    "profiling", "re.prefixmatch", "typing.NoExtraItems", "typing.TypeForm", "typing.disjoint_base",
     "msvcrt", "tkinter", "turtle", "winreg", "winsound",
 }  # fmt: skip
 _RISK = "Your instructor's grader may then fail to run your code."
@@ -47,13 +36,12 @@ def portability_warnings(name: str, file: Path) -> list[str]:
         source = file.read_bytes()
         with warnings.catch_warnings(action="ignore"):  # such as for an invalid escape sequence
             tree = ast.parse(source)
-            lines = sorted({*_new_syntax(source), *_new_f_strings(source)})
-    except (OSError, SyntaxError, ValueError, RecursionError, MemoryError, tokenize.TokenError):
+    except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):
         return []
     found = [
-        f"{file.name}, line {line} uses syntax that Python 3.11 does not have. {_RISK} Write the line in "
-        "another way (in an f-string, use different quotes inside the braces)."
-        for line in lines
+        f"{file.name}, line {line} needs Python 3.15, but the course site has Python 3.14. Write the line in "
+        "another way if you use that site."
+        for line in sorted({*_new_in_the_language(tree)})
     ]
     folders = (file.parent, starter_file(name).parent)
     missing = {used: line for line, used in sorted(_library_names(tree, folders), reverse=True)}
@@ -64,28 +52,15 @@ def portability_warnings(name: str, file: Path) -> list[str]:
     ]
 
 
-def _new_syntax(source: bytes) -> Iterator[int]:
-    try:
-        ast.parse(source, feature_version=_OLDEST)
-    except SyntaxError as error:
-        yield error.lineno or 1
-
-
-def _new_f_strings(source: bytes) -> Iterator[int]:
-    """Yield the lines with f-strings that need Python 3.12 (PEP 701), which ``feature_version`` accepts."""
-    quotes: list[str] = []  # of the f-strings that are open, outermost first
-    for token in tokenize.tokenize(io.BytesIO(source).readline):
-        kind = tokenize.tok_name[token.type]
-        if kind == "FSTRING_END":
-            quotes.pop()
-            continue
-        around = quotes[:-1] if kind == "FSTRING_MIDDLE" else quotes  # whose braces contain this token
-        has_quote_or_backslash = any(text in token.string for text in (*around, "\\"))
-        has_line_break = "\n" in token.string and any(len(quote) == 1 for quote in around)
-        if around and (has_quote_or_backslash or has_line_break or kind == "COMMENT"):
-            yield token.start[0]
-        if kind == "FSTRING_START":
-            quotes.append(token.string.lstrip("fFrR"))
+def _new_in_the_language(tree: ast.AST) -> Iterator[int]:
+    """Yield the lines with a lazy import, unpacking in a comprehension, or a built-in that 3.14 lacks."""
+    nodes = [node for node in ast.walk(tree) if isinstance(node, ast.stmt | ast.expr)]
+    for node in nodes:
+        match node:
+            case ast.DictComp(value=None) | ast.Call(func=ast.Name(id="frozendict" | "sentinel")):
+                yield node.lineno
+            case _ if getattr(node, "is_lazy", False) or isinstance(getattr(node, "elt", None), ast.Starred):
+                yield node.lineno
 
 
 def _library_names(tree: ast.AST, folders: tuple[Path, ...]) -> Iterator[tuple[int, str]]:

@@ -9,8 +9,8 @@
 # use up the servers' time and connections. The NetworkPolicies cover all three, if the network enforces policies.
 #
 # Step 2: Pin the images by digest, because a tag can later refer to a different image. `docker pull zookeeper:3.9`
-# prints the digest. Replace newTag below with `digest: sha256:...`. Pass the digest of python:3.13-slim to the build:
-#   docker build --build-arg BASE=python:3.13-slim@sha256:... -t zk-app:latest .
+# prints the digest. Replace newTag below with `digest: sha256:...`. Pass the digest of python:3.15-slim to the build:
+#   docker build --build-arg BASE=python:3.15-slim@sha256:... -t zk-app:latest .
 #
 # Step 3: Apply the manifests. kustomize needs --load-restrictor, because they are outside this folder:
 #   kubectl kustomize --load-restrictor LoadRestrictionsNone k8s/hardening | kubectl apply -f -

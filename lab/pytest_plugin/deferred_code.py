@@ -53,8 +53,6 @@ def returns_nothing(function: Any) -> bool:
         is_none = before.opname == "LOAD_CONST" and before.argval is None and not step.is_jump_target
         if step.opname == "RETURN_VALUE" and not is_none:
             return False
-        if step.opname == "RETURN_CONST" and step.argval is not None:  # Python 3.12 and 3.13
-            return False
     return True
 
 
@@ -62,8 +60,8 @@ def is_unread(result: object) -> bool:
     """Return whether ``result`` is a generator whose code has not begun."""
     if type(result) is GeneratorType:  # isinstance would believe a mock
         return inspect.getgeneratorstate(result) == inspect.GEN_CREATED
-    if type(result) is AsyncGeneratorType and (frame := result.ag_frame) is not None:
-        return frame.f_lineno == frame.f_code.co_firstlineno  # Python 3.11 has no getasyncgenstate
+    if type(result) is AsyncGeneratorType:
+        return inspect.getasyncgenstate(result) == inspect.AGEN_CREATED
     return False
 
 

@@ -26,12 +26,12 @@ from tests.user_files import user_modules
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 # The other functions' mistakes must not keep the last one from getting its counterexample. The recursion
-# would overflow the browser's own stack, and Python 3.11 cannot parse the first f-string.
+# would overflow the browser's own stack, and the grading image has no turtle.
 MISTAKES = """from functools import partial
 def adopts(held, offered):
     return partial(adopts)(held, offered)
-text = f"{"quotes"} {'are'}"
-portable = f"{'quotes'!r:>{9}}\\n"
+def draw(): import turtle
+
 
 def newest(answers):
     return max(answers, key=lambda answer: answer.version)

@@ -101,13 +101,13 @@ def test_app_is_importable_in_isolated_mode(pip_commands, tmp_path):
 @pytest.mark.parametrize(("version", "word"), [((3, 9), "old"), ((3, 16), "new")])
 def test_unsupported_python_is_replaced_by_a_supported_one(monkeypatch, capsys, version, word):
     monkeypatch.setattr(sys, "version_info", version)
-    monkeypatch.setattr(shutil, "which", lambda name: f"/usr/bin/{name}" if name == "python3.12" else None)
-    monkeypatch.setattr(prepare, "version_of", lambda python: (3, 12))
-    assert prepare.find_supported_python() == "/usr/bin/python3.12"
-    assert re.search(f"too {word}.* /usr/bin/python3.12", capsys.readouterr().err)
+    monkeypatch.setattr(shutil, "which", lambda name: f"/usr/bin/{name}" if name == "python3.15" else None)
+    monkeypatch.setattr(prepare, "version_of", lambda python: (3, 15))
+    assert prepare.find_supported_python() == "/usr/bin/python3.15"
+    assert re.search(f"too {word}.* /usr/bin/python3.15", capsys.readouterr().err)
 
     monkeypatch.setattr(shutil, "which", lambda name: None)
-    with pytest.raises(prepare.SetupError, match=r"3\.11 to 3\.15 .* 3\..*make PYTHON="):
+    with pytest.raises(prepare.SetupError, match=r"3\.15 is needed.* 3\..*make PYTHON="):
         prepare.find_supported_python()
 
 

@@ -12,17 +12,16 @@ from packaging.version import Version
 from tests.conftest import ROOT
 
 STALE = "requirements.lock is stale: make lock"
-# Images run Linux. These are the tested Python versions and the processors of common laptops.
+# Images run Linux. These are the processors of common laptops.
 PLACES = [
     {
-        "python_version": python,
-        "python_full_version": f"{python}.0",
+        "python_version": "3.15",
+        "python_full_version": "3.15.0",
         "platform_machine": machine,
         "sys_platform": "linux",
         "platform_system": "Linux",
         "os_name": "posix",
     }
-    for python in ("3.11", "3.13")
     for machine in ("x86_64", "aarch64")
 ]
 
@@ -32,7 +31,7 @@ def is_for(place, one):
 
 
 def wanted(place):
-    """Return the entries of requirements.txt for this platform. A package may have one for each Python."""
+    """Return the entries of requirements.txt for this platform."""
     lines = (ROOT / "requirements.txt").read_text(encoding="utf-8").splitlines()
     requirements = [Requirement(text) for line in lines if (text := line.partition("#")[0].strip())]
     return [requirement for requirement in requirements if is_for(place, requirement)]

@@ -92,7 +92,7 @@ class Peer:
         depth = self._depth = self._depth + 1
         if depth == 1:
             self._on_request()
-        is_watched = operation != "getattr"  # from Python 3.12 on, setting a hook is slow
+        is_watched = operation != "getattr"  # setting a hook is slow
         self._turn.release()
         try:
             if is_watched:

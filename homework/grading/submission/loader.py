@@ -1,7 +1,7 @@
 """This module loads a submission, together with the student's own modules that it imports.
 
-Python 3.14 evaluates an annotation only when it is used, and earlier versions evaluate it at once. A
-submission is therefore compiled with postponed annotations, so that it behaves alike on all versions.
+A submission is compiled with its annotations as text, so that an undefined name in one of them cannot fail
+the code that inspects a function.
 """
 
 import __future__
@@ -25,8 +25,7 @@ from homework.grading.submission.streams import own_streams
 @lru_cache(maxsize=16)  # the test cases load a submission many times
 def compiled(source: bytes, path: str) -> CodeType:
     """Compile a student's source, which comes from the file ``path``."""
-    if b"\0" in source:  # Python before 3.11.4 would raise ValueError for this
-        # The file is probably in UTF-16, as PowerShell's ">" writes it.
+    if b"\0" in source:  # the file is probably in UTF-16, as PowerShell's ">" writes it
         raise SyntaxError(f"{Path(path).name} is not a UTF-8 text file. Save it with the encoding UTF-8.")
     flags = __future__.annotations.compiler_flag
     code: CodeType = compile(source, path, "exec", flags, dont_inherit=True, optimize=0)

@@ -71,7 +71,7 @@ def _holds_event_loop(value: object) -> bool:
 
 
 def _join(handle: Any, timeout: float | None = None) -> None:
-    """Join a thread, since Python 3.13. eventlet's version raises an exception at the timeout."""
+    """Join a thread. eventlet's version raises an exception at the timeout."""
     with eventlet.Timeout(timeout, False):
         handle._greenthread.wait()
 

@@ -91,7 +91,6 @@ def test_a_typical_mistake_gets_its_status_in_the_rubric(name, title):
 @pytest.mark.parametrize("name", slow_if(is_slow, ANSWERS))
 def test_the_feedback_for_each_typical_mistake(name, expected):
     text = "\n".join(f"# {title}\n{explanation(row)}\n" for title, row in first_deductions(name).items())
-    text = text.replace("arg is an empty sequence", "iterable argument is empty")  # Python 3.11's wording
     expected(f"homework/{name}.txt", text)
 
 

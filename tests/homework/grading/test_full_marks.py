@@ -31,7 +31,7 @@ def test_a_right_answer_gets_full_marks_without_a_server(name, tmp_path):
 
 
 def test_the_later_steps_run_the_safe_functions_with_the_reference_for_the_others(tmp_path):
-    """next_version calls the wrong newest, and has an annotation that only Python 3.14 accepts by itself."""
+    """next_version calls the wrong newest, and has an annotation with an undefined name."""
     answer = ANSWERS["quorum"].WRONG["better safe"][0].replace("max(", "min(")
     process = graded("quorum", answer.replace("write_id):", "write_id: Text):"), tmp_path)
     assert "FAILED" not in process.stdout.partition("simulation with faults")[2]

@@ -1,7 +1,6 @@
 """These tests check that a submission is loaded alike by every version of Python, or gets a warning."""
 
 import io
-import sys
 from contextlib import redirect_stdout
 
 import pytest
@@ -18,18 +17,8 @@ ANNOTATED = eventual_answers.RIGHT.replace(
 RECURSIVE = (
     "from functools import partial\ndef newer(held, offered):\n    return partial(newer)(held, offered)"
 )
-NEW_SYNTAX = [
-    "type Configuration = dict",
-    "def first[T](items: list[T]): pass",
-    'text = f"{ {"a": 1}["a"] }"',
-    "text = f\"{'\\n'.join([])}\"",
-    'text = f"{1 +\n 1}"',
-]
-OLD_SYNTAX = [
-    "text = f\"{ {'a': 1}['a']:>{3}}\\n\"",
-    'text = f"""{"a"} "b"\n{f\'{1}\'}"""',
-    'text = f"\\"{1}\\""',
-]
+NEW_SYNTAX = ["lazy import json", "[*one for one in []]", "{**one for one in []}", "sizes = frozendict(n=5)"]
+OLD_SYNTAX = ["type Configuration = dict", 'text = f"{ {"a": 1}["a"] }"', "[[*one] for one in []]"]
 CHOICES_OF_UTF8 = {
     "wrapped": "sys.stdout = io.TextIOWrapper(sys.stdout.buffer, encoding='utf-8')",
     "detached": "sys.stdout = codecs.getwriter('utf-8')(sys.stdout.detach())",
@@ -93,8 +82,8 @@ def test_a_file_that_cannot_be_loaded_is_reported_as_such(ending, tmp_path):
 @pytest.mark.parametrize(
     ("code", "named"),
     [
-        ("from typing import Any, override", "typing.override"),
-        ("import uuid; uuid.uuid7()", "uuid.uuid7"),
+        ("from typing import Any, TypeForm", "typing.TypeForm"),
+        ("import math; math.fmax(1, 2)", "math.fmax"),
         ("from distutils.version import Version", "distutils"),
         ("def unused(): import pandas.io", "pandas"),
     ],
@@ -105,14 +94,9 @@ def test_a_library_that_the_grader_may_lack_gets_a_warning(code, named, tmp_path
 
 
 @pytest.mark.parametrize("code", NEW_SYNTAX)
-def test_new_syntax_gets_a_warning_or_is_not_loaded(code, tmp_path):
-    file = handed_in(f"{code}\n{eventual_answers.RIGHT}", tmp_path)
-    said = (
-        portability_warnings("eventual", file)
-        if sys.version_info >= (3, 12)
-        else complaints("eventual", file)
-    )
-    assert "eventual.py, line 1" in said[0]
+def test_new_syntax_gets_a_warning(code, tmp_path):
+    (warning,) = portability_warnings("eventual", handed_in(f"{code}\n{eventual_answers.RIGHT}", tmp_path))
+    assert "eventual.py, line 1 needs Python 3.15" in warning
 
 
 @pytest.mark.parametrize(

@@ -26,19 +26,16 @@ def test_the_archive_has_valid_executable_scripts_at_its_top_level(tmp_path):
             assert subprocess.run(["bash", "-n"], input=archive.read(script), check=False).returncode == 0
 
 
-# These shell functions replace the programs. Debian 12 has ensurepip, which venv needs, in python3.11-venv.
+# These shell functions replace the programs.
 DEBIAN = """
-python3.14() { [ -n "$has_ensurepip" ]; }
-apt-get() { echo "$*"; if [ "$3" = python3.14-venv ]; then has_ensurepip=yes; fi; }
+python3() { [ -n "$has_pip" ]; }
+apt-get() { echo "$*"; if [ "$3" = python3-pip ]; then has_pip=yes; fi; }
 """
 
 
-@pytest.mark.parametrize(
-    ("has_ensurepip", "calls"), [("", ["update", "install -y python3.14-venv"]), ("yes", [])]
-)
-def test_the_setup_installs_the_package_for_venv_only_if_it_is_missing(has_ensurepip, calls):
-    until_pip = SETUP.partition("/autograder/python/bin/pip")[0]
-    script = f"has_ensurepip={has_ensurepip}{DEBIAN}{until_pip}"
+@pytest.mark.parametrize(("has_pip", "calls"), [("", ["update", "install -y python3-pip"]), ("yes", [])])
+def test_the_setup_installs_pip_only_if_it_is_missing(has_pip, calls):
+    script = f"has_pip={has_pip}{DEBIAN}{SETUP.partition('UV_PYTHON_INSTALL_DIR')[0]}"
     process = subprocess.run(["bash"], input=script, capture_output=True, text=True, timeout=60, check=False)
     assert (process.returncode, process.stdout.splitlines()) == (0, calls)
 

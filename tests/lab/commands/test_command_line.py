@@ -133,7 +133,7 @@ def test_next_run_removes_the_containers_of_a_killed_supervisor(lab):
 @pytest.mark.docker
 @pytest.mark.parametrize(
     ("image", "why"),
-    [("nowhere.invalid/zookeeper", "nowhere.invalid/zookeeper"), ("python:3.13-slim", "Server 1 has exited")],
+    [("nowhere.invalid/zookeeper", "nowhere.invalid/zookeeper"), ("python:3.15-slim", "Server 1 has exited")],
 )
 def test_unusable_image_is_reported_in_one_line_with_status_3(lab, image, why):
     need("docker", *([] if "invalid" in image else [image]))

@@ -118,14 +118,12 @@ if os.fork() == 0:
     os._exit(0)
 os.wait()
 """
-# Before Python 3.13, a thread that has imported eventlet cannot be joined.
 IMPORT_IN_A_THREAD = f"""
-import sys, threading, time
+import threading
 for code in ({IMPORTS!r}, "use('a')", "print(use('b'))"):
     thread = threading.Thread(target=exec, args=(code, globals()), daemon=True)
     thread.start()
-    while thread.ident in sys._current_frames():  # the test's time limit bounds this
-        time.sleep(0.05)
+    thread.join()
 """
 EXIT_DURING_A_JOB = """
 import os, threading
