@@ -33,7 +33,7 @@ _DISK_FAULTS = (errno.EIO, errno.ENOSPC, errno.EDQUOT, errno.EROFS)
 # kazoo's threads come from eventlet's copy of the module threading, whose globals belong to no module.
 _GREEN_THREADING = type("Globals", (), {})()
 _GREEN_THREADING.__dict__ = green_threading.Thread.run.__globals__
-_running: list["Collector"] = []
+_running: list[Collector] = []
 _originals: dict[tuple[Any, str], Any] = {}  # what the hooks have replaced while a collector runs
 
 

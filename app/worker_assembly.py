@@ -63,7 +63,7 @@ class Pod:
         return create_app(self.worker, self._events, self._tail, more)
 
 
-def _classroom(settings: Settings, local: WorkerSettings) -> "Classroom | None":
+def _classroom(settings: Settings, local: WorkerSettings) -> Classroom | None:
     """Return the classroom features if ``CLASSROOM=1``. Otherwise they are not even imported."""
     if not local.classroom:
         return None

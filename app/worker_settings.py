@@ -167,7 +167,7 @@ class WorkerSettings(BaseModel):
         return None
 
     @classmethod
-    def from_environment(cls, environ: Mapping[str, str]) -> "WorkerSettings":
+    def from_environment(cls, environ: Mapping[str, str]) -> WorkerSettings:
         """Read and validate the settings, and create the two folders if they are missing.
 
         An empty variable counts as one that is not set, except that an empty folder is the current one.

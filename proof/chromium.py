@@ -32,7 +32,7 @@ def find_chromium() -> str | None:
     return next(filter(None, map(shutil.which, _NAMES)), None)
 
 
-def launch(playwright: "Playwright", program: str, preload: Path | None = None) -> "Browser":
+def launch(playwright: Playwright, program: str, preload: Path | None = None) -> Browser:
     """Start a headless browser, which the caller must close.
 
     Args:

@@ -8,7 +8,7 @@ import traceback
 from collections.abc import Callable
 from dataclasses import dataclass
 from types import FrameType
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, Literal, TypeAlias
 
 import eventlet
 from eventlet import hubs
@@ -18,10 +18,8 @@ from app.zookeeper import client as zk
 
 log = logging.getLogger(__name__)
 
-Seen = TypeVar("Seen")
 
-
-def until(
+def until[Seen](
     condition: Callable[[], Seen],
     for_s: float,
     every_s: float = 0.05,

@@ -91,7 +91,7 @@ class Client(ABC):
         """Return the master's description of a job, or None if no master provides one."""
         try:
             answer = self.of_master(f"/jobs/{job_id}")
-        except (httpx.TransportError, AssertionError):
+        except httpx.TransportError, AssertionError:
             return None
         return dict(answer.json()) if answer.status_code == 200 else None
 

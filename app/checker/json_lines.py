@@ -107,7 +107,7 @@ def _version(value: object) -> Version | None:
 
 
 def _names(value: object) -> tuple[str, ...]:
-    names = value if isinstance(value, list) and len(value) <= _MAX_REPLICAS else [None]
+    names: list[Any] = value if isinstance(value, list) and len(value) <= _MAX_REPLICAS else [None]
     if all(isinstance(name, str) and len(name) <= _MAX_NAME_LENGTH for name in names):
         return tuple(names)
     raise HistoryError(f'"answered_by" must be a list of names, not {quoted(value)}')

@@ -68,7 +68,7 @@ def _require_one_start(history: History, recording: Recording) -> None:
     sources = Counter((write.key, write.value) for write in writes(other.operations))
     choices = math.prod(sources[read.key, read.value] or 1 for read in successful_reads(other.operations))
     is_small = len(history.operations) <= _MAX_COMPARED_OPERATIONS and choices <= _MAX_COMPARED_CHOICES
-    if is_small and all(map(eq, verdicts(history), verdicts(other))):
+    if is_small and all(map(eq, verdicts(history), verdicts(other), strict=False)):
         return
     line = ", ".join(f"{key} = {value}" for key, value in zeros.items())
     raise HistoryError(

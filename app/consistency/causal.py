@@ -81,7 +81,7 @@ def covers(have: Vector, need: Vector) -> bool:
 
 def merge(one: Vector, other: Vector) -> Vector:
     """Return the vector of the writes that are in ``one`` or in ``other``."""
-    first, second, third = map(max, one, other)
+    first, second, third = map(max, one, other, strict=False)
     return first, second, third
 
 
@@ -258,7 +258,7 @@ class Client:
         """Return the writes that a replica must have to serve this client's next read or write."""
         return required(operation, self.read_vector, self.write_vector, self.guarantees)
 
-    def read(self, replica: "Replica", key: str) -> Write | None:
+    def read(self, replica: Replica, key: str) -> Write | None:
         """Return the newest write to ``key`` that ``replica`` has, or None if it has none.
 
         Raises:
@@ -269,7 +269,7 @@ class Client:
             self.read_vector = merge(self.read_vector, write.vector)
         return write
 
-    def write(self, replica: "Replica", key: str, value: str) -> Write:
+    def write(self, replica: Replica, key: str, value: str) -> Write:
         """Store ``value`` under ``key`` at ``replica``, and return the write. The peers get it later.
 
         Raises:

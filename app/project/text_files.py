@@ -56,7 +56,7 @@ def read_source(file: Path, max_bytes: int = MAX_BYTES) -> str:
     try:
         encoding, _ = tokenize.detect_encoding(lines.__next__)
         return io.TextIOWrapper(io.BytesIO(data), encoding, "replace").read()
-    except (SyntaxError, LookupError):
+    except SyntaxError, LookupError:
         problem = "its `coding` comment is wrong: remove that comment, and save the file as UTF-8"
         raise TextError(errno.EILSEQ, problem, str(file)) from None
 

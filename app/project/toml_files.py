@@ -5,14 +5,12 @@ import tomllib
 import unicodedata
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel, ConfigDict, TypeAdapter, ValidationError, model_validator
 
 from app.errors import BadSettingError
 from app.project.text_files import TextError, read_text
-
-Contents = TypeVar("Contents")
 
 MAX_BYTES = 1 << 20
 MAX_DEPTH = 16  # of brackets, and of the parts of a dotted key; tomllib has no limit of its own
@@ -72,7 +70,9 @@ class Table(BaseModel):
         return table
 
 
-def read_toml(file: Path, schema: type[Contents], *, parse_float: Callable[[str], Any] = float) -> Contents:
+def read_toml[Contents](
+    file: Path, schema: type[Contents], *, parse_float: Callable[[str], Any] = float
+) -> Contents:
     """Return the contents of a TOML file, checked against a schema.
 
     Args:

@@ -24,7 +24,7 @@ class _Process:
     raw: RawTrace
     is_duplicate: bool = False  # whether another process may have recorded the same operations and faults
     operations: dict[int, int] = field(default_factory=dict)
-    requests: dict[int, "_Request"] = field(default_factory=dict)
+    requests: dict[int, _Request] = field(default_factory=dict)
     codes: dict[int, int] = field(default_factory=dict)
 
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from app.trace.tracer import Tracer
 
-tracer: "Tracer | None" = None
+tracer: Tracer | None = None
 
 
 def name_client(client: object, *, owner: str | None = None, via: str | None = None) -> None:

@@ -105,7 +105,7 @@ def import_events(tracer: Tracer, name: str, exported: bytes, offset_ns: int = 0
         alone.others.append(raw)
         header = build_trace(Tracer(), title=name, simulated=False, seed=0).header
         read_trace(assemble(header, alone, "").lines())
-    except (AttributeError, LookupError, RecursionError, TypeError, ValueError):
+    except AttributeError, LookupError, RecursionError, TypeError, ValueError:
         tracer.add("gap", name=name, reason="its events could not be read")
     else:
         tracer.others.append(raw)

@@ -47,7 +47,7 @@ class TracedClient(KazooClient):  # type: ignore[misc] # kazoo has no annotation
         tracer: A tracer for this client alone. None means the tracer of the process, if there is one.
     """
 
-    tracer: "Tracer | None" = None
+    tracer: Tracer | None = None
 
     def _call(self, request: Any, async_object: Any) -> Any:
         note_request(request, async_object)

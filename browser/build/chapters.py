@@ -150,7 +150,7 @@ def _claim(script: Path) -> str:
     """Return the text of ``Demo(claim=...)`` without running the script, or "" if it is not a literal."""
     try:
         nodes = ast.walk(ast.parse(script.read_bytes()))
-    except (SyntaxError, ValueError):  # recording the demo reports this
+    except SyntaxError, ValueError:  # recording the demo reports this
         return ""
     values = (node.value for node in nodes if isinstance(node, ast.keyword) and node.arg == "claim")
     return next((str(value.value) for value in values if isinstance(value, ast.Constant)), "")

@@ -5,6 +5,7 @@ docs/teaching/chapters-and-levels.md describes their keys.
 
 from collections import Counter
 from collections.abc import Iterable
+from dataclasses import replace
 from itertools import product
 from typing import Any, Literal, Self
 
@@ -176,7 +177,7 @@ class Entry(Table):
         rules = self.model_dump(include=set(Level.__slots__) - {"first_line"})
         levels = {name: Level(line, **rules) for name, line in lines.items()}
         if self.correct:  # it must withstand every violation, and not only the one of the goal
-            levels["correct"] = Level(self.correct, **rules | {"violation": ""})
+            levels["correct"] = replace(Level(self.correct, **rules), violation="")
         return levels
 
 

@@ -42,7 +42,7 @@ class Node:
     frame: Frame
     status: str
     memory: Any
-    edges: dict[str, tuple["Node", dict[str, Any]]] = field(default_factory=dict)
+    edges: dict[str, tuple[Node, dict[str, Any]]] = field(default_factory=dict)
 
     @property
     def taps(self) -> list[str]:

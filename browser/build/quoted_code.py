@@ -59,7 +59,7 @@ def line_number(code: Code) -> int | None:
         source = read_source(TOP / code.file)
         lines = source.split("\n")
         spans = _spans(source, code.function) if code.function else [(1, len(lines))]
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return None
     for first, last in spans:
         before, found, _ = "\n".join(lines[first - 1 : last]).partition(code.line)

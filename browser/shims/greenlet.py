@@ -39,7 +39,7 @@ class greenlet:  # noqa: N801 (the package's name for it)
     parent: Any = None
     number: int
 
-    def __init__(self, run: Callable[..., Any] | None = None, parent: "greenlet | None" = None) -> None:
+    def __init__(self, run: Callable[..., Any] | None = None, parent: greenlet | None = None) -> None:
         if run is not None:
             self.run = run
         self.parent = _Now.current if parent is None else parent
@@ -50,7 +50,7 @@ class greenlet:  # noqa: N801 (the package's name for it)
         return self.begun and not self.dead
 
     @staticmethod
-    def getcurrent() -> "greenlet":
+    def getcurrent() -> greenlet:
         """Return the greenlet that is running."""
         return _Now.current
 

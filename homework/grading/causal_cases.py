@@ -40,7 +40,7 @@ def includes(have: Sequence[int], need: Sequence[int]) -> bool:
 
 
 def union(one: Sequence[int], other: Sequence[int]) -> _Vector:
-    return tuple(map(max, one, other))
+    return tuple(map(max, one, other, strict=False))
 
 
 def requirement(

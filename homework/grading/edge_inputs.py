@@ -1,14 +1,10 @@
 """This module has the inputs that expose code which is right only for small numbers and for literals."""
 
-from typing import TypeVar
-
-_Plain = TypeVar("_Plain", int, str)
-
 # Counting up from one of these numbers crosses a boundary: the end of Python's shared small integers, one
 # more digit, the end of 16 or 32 bits, or the end of a float's precision.
 BOUNDARIES = (256, 999, 9_999, (1 << 16) - 1, 999_999, (1 << 32) - 1, 10**10 - 1, 1 << 53)
 
 
-def separate(value: _Plain) -> _Plain:
+def separate[Plain: (int, str)](value: Plain) -> Plain:
     """Return an equal value that is another object, like a value from a message. ``is`` tells them apart."""
     return int(str(value)) if isinstance(value, int) else value.encode().decode()

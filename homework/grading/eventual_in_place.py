@@ -47,7 +47,7 @@ class _Znode:
             return self.write(configuration, _MISSING) or self.write(configuration, None)
         try:
             self.mzxid = ours._write(self._client, version, data, self._deadline).mzxid  # noqa: SLF001 (the same)
-        except (BadVersionError, NodeExistsError, NoNodeError):
+        except BadVersionError, NodeExistsError, NoNodeError:
             return False
         return True
 

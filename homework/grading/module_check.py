@@ -110,7 +110,7 @@ def swapped_parameters(starter: bytes, protocol: bytes, assigned: Collection[str
 def _parsed(source: bytes) -> ast.Module:
     try:
         return ast.parse(source)
-    except (SyntaxError, ValueError):  # the starter file may be a student's draft
+    except SyntaxError, ValueError:  # the starter file may be a student's draft
         return ast.Module([], [])
 
 

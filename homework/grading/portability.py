@@ -36,7 +36,7 @@ def portability_warnings(name: str, file: Path) -> list[str]:
         source = file.read_bytes()
         with warnings.catch_warnings(action="ignore"):  # such as for an invalid escape sequence
             tree = ast.parse(source)
-    except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):
+    except OSError, SyntaxError, ValueError, RecursionError, MemoryError:
         return []
     found = [
         f"{file.name}, line {line} needs Python 3.15, but the course site has Python 3.14. Write the line in "

@@ -91,7 +91,7 @@ class SubmissionProcess:
                 if not self._process.is_alive():  # a process that it has started may keep the connection open
                     raise EOFError
             data: bytes = self._connection.recv_bytes(_MAX_MESSAGE_BYTES)
-        except (EOFError, ConnectionError):
+        except EOFError, ConnectionError:
             self._has_ended = True
             raise
         return data

@@ -74,7 +74,7 @@ class Cache:
         """Return the stored result, or None if it is missing or damaged."""
         try:
             return Result.model_validate_json((self._folder / f"{key}.json").read_bytes())
-        except (OSError, ValidationError):
+        except OSError, ValidationError:
             return None
 
     def store(self, key: str, result: Result) -> None:
@@ -95,7 +95,7 @@ def grade_all(
     secret: str,
     jobs: int,
     show_progress: Callable[[str], None],
-) -> Generator[Outcome, None, None]:
+) -> Generator[Outcome]:
     """Yield the outcome of each task as soon as it is known. Closing the generator stops the grading.
 
     Args:

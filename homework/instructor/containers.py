@@ -48,7 +48,7 @@ _ALTERNATIVE = "To grade without Docker, add --no-container; the code then runs 
 
 
 @contextmanager
-def open_containers(project: Mapping[str, Path]) -> Iterator["ContainerRunner"]:
+def open_containers(project: Mapping[str, Path]) -> Iterator[ContainerRunner]:
     """Send the project to the Docker engine once, and remove all containers at the end.
 
     Args:

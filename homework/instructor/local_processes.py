@@ -30,7 +30,7 @@ _WITH_MEMORY_LIMIT = ["/bin/sh", "-c", f'ulimit -d {MEMORY_LIMIT_BYTES >> 10}; e
 
 
 @contextmanager
-def open_local_processes(project: Mapping[str, Path]) -> Iterator["LocalRunner"]:
+def open_local_processes(project: Mapping[str, Path]) -> Iterator[LocalRunner]:
     """Copy the project once, so that an edit during the run cannot change the grader.
 
     Args:

@@ -26,7 +26,7 @@ def can_earn_points(assignment: str, file: Path) -> bool:
     try:
         with warnings.catch_warnings(action="ignore"):
             table = symtable.symtable(read_source(file), file.name, "exec")
-    except (TextError, SyntaxError, ValueError, RecursionError, MemoryError):
+    except TextError, SyntaxError, ValueError, RecursionError, MemoryError:
         return True  # the grader explains the error
     names = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_local()}
     return not names.isdisjoint(_asked_names(assignment)) or bool(_UNLISTED_NAMES.search(source))

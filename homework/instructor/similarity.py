@@ -122,7 +122,7 @@ def _fingerprint(source: bytes, names: Collection[str] | None = None) -> Fingerp
                 tokens = _tokens(ast.unparse(statement))
                 starts = range(len(tokens) - _SEQUENCE_TOKENS + 1)
                 sequences.update(tuple(tokens[start : start + _SEQUENCE_TOKENS]) for start in starts)
-    except (SyntaxError, ValueError, RecursionError, MemoryError, tokenize.TokenError):
+    except SyntaxError, ValueError, RecursionError, MemoryError, tokenize.TokenError:
         return frozenset()  # the parser reports very deep nesting as a MemoryError
     return frozenset(sequences)
 

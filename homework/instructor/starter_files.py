@@ -31,7 +31,7 @@ def is_untouched(assignment: str, file: Path) -> bool:
         return False
     try:
         return _code(file.read_bytes()) <= _starter_code(assignment)
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return False
 
 
@@ -107,7 +107,7 @@ def _is_contained(part: bytes, whole: bytes) -> bool:
     """Return whether each function and class that is written in ``part`` is the same in ``whole``."""
     try:
         return part == whole or _definitions(part).items() <= _definitions(whole).items()
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return False
 
 

@@ -89,7 +89,7 @@ class Failures:
         self.threads[thread] = None
         try:
             return function(*arguments, **keywords)
-        except (GreenletExit, KeyboardInterrupt):
+        except GreenletExit, KeyboardInterrupt:
             raise
         except BaseException as error:
             self.add(error)

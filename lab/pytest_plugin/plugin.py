@@ -72,7 +72,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.fixture
-def zookeeper(_zookeeper_run: Any) -> "Iterator[ZooKeeperFixture]":
+def zookeeper(_zookeeper_run: Any) -> Iterator[ZooKeeperFixture]:
     """Give the test kazoo clients below a new root znode, and faults to inject into their links."""
     with _zookeeper_run.fixture() as fixture:
         yield fixture

@@ -61,7 +61,7 @@ def add_notes(report: pytest.TestReport, notes: Sequence[str]) -> None:
         setattr(report, _NOTES, notes)
 
 
-def pytest_terminal_summary(terminalreporter: "pytest.TerminalReporter") -> None:
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """Print the notes of all tests."""
     for reports in terminalreporter.stats.values():
         for report in reports:

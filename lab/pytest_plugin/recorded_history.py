@@ -104,7 +104,7 @@ class RecordedHistory:
 
         try:
             self._run.write(process, self._run.key(key), value, write_value)
-        except (Refused, InDoubt):
+        except Refused, InDoubt:
             return False
         return True
 
@@ -118,7 +118,7 @@ class RecordedHistory:
         """
         try:
             value = self._run.read(process, self._run.key(key), lambda: self._perform(action))
-        except (Refused, InDoubt):
+        except Refused, InDoubt:
             return None
         self._has_read_a_value |= value is not None
         if not self._has_read_a_value:

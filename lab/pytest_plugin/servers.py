@@ -168,7 +168,7 @@ def record_kind(item: pytest.Item, kind: Kind) -> None:
         item.user_properties.append((_PROPERTY, kind))
 
 
-def pytest_terminal_summary(terminalreporter: "pytest.TerminalReporter", config: pytest.Config) -> None:
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
     """Print how many tests ran on each kind of servers."""
     counts = Counter(
         kind

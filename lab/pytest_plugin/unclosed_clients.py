@@ -21,7 +21,7 @@ def close_when_collected(config: pytest.Config) -> None:
         from kazoo.handlers import utils
 
         create = utils.create_socket_pair
-    except (ImportError, AttributeError):  # kazoo is missing, or a test file has replaced it with a mock
+    except ImportError, AttributeError:  # kazoo is missing, or a test file has replaced it with a mock
         return
 
     def create_socket_pair(*arguments: Any, **options: Any) -> Any:

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from pathlib import Path
 from types import ModuleType
-from typing import Any, TypeVar
+from typing import Any
 
 from app.command_hints import packages_remedy
 from app.errors import BadSettingError
@@ -29,8 +29,6 @@ from lab.console import print_to_stderr, wrap_notice
 from lab.interrupts import Interrupted, Interrupts
 from lab.real_servers import java_backend, java_install
 from lab.real_servers.ensemble import Ensemble, EnsembleError, PrintLine, Sleep, UnavailableError
-
-Found = TypeVar("Found")
 
 
 def docker_backend() -> ModuleType:
@@ -150,7 +148,7 @@ def environment(arguments: argparse.Namespace, interrupts: Interrupts) -> Iterat
 
 
 @contextmanager
-def enter_if_available(
+def enter_if_available[Found](
     servers: AbstractContextManager[Found], arguments: argparse.Namespace
 ) -> Iterator[Found | None]:
     """Enter ``servers`` and yield its value, or yield None if this machine cannot run ZooKeeper.
@@ -256,7 +254,7 @@ class _ControlHandler(socketserver.StreamRequestHandler):
         try:
             request = json.loads(line)
             verb, index = str(request["do"]), int(request.get("server", 0))
-        except (ValueError, TypeError, KeyError, AttributeError):
+        except ValueError, TypeError, KeyError, AttributeError:
             return {
                 "ok": False,
                 "error": 'a request must be one line of JSON, such as {"do": "kill", "server": 2}',

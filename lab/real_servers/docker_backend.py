@@ -118,7 +118,7 @@ def _host_of(context: str | None) -> str:
     try:
         found = json.loads(Path(get_meta_file(name)).read_text(encoding="utf-8"))
         return str(found["Endpoints"]["docker"]["Host"])
-    except (OSError, ValueError, LookupError, TypeError):  # "default" has no file
+    except OSError, ValueError, LookupError, TypeError:  # "default" has no file
         return DEFAULT_SOCKET
 
 

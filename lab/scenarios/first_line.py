@@ -27,7 +27,7 @@ class FirstLine:
     given: Mapping[str, str | None]
 
     @classmethod
-    def parse(cls, text: str) -> "FirstLine":
+    def parse(cls, text: str) -> FirstLine:
         """Parse a first line.
 
         Raises:
@@ -65,7 +65,7 @@ class FirstLine:
         switches = (f"{name}={self.given[name]}" for name in ("off", "only") if name in self.given)
         return "naive" if "naive" in self.given else self.given.get("patch") or next(switches, "full")
 
-    def with_variant(self, variant: str) -> "FirstLine":
+    def with_variant(self, variant: str) -> FirstLine:
         """Return this line with another variant, and with the same options.
 
         Raises:

@@ -167,7 +167,7 @@ class StillHub(clock.Hub):
                 self._ready = deque([(Timer(0, partial(self._end, thread)), None)])
                 try:
                     self.settle()
-                except (Exception, NeverEnds):  # noqa: BLE001, S112 (nobody needs the clean-up's result)
+                except Exception, NeverEnds:  # noqa: BLE001, S112 (nobody needs the clean-up's result)
                     continue
         self.greenlet.parent = getcurrent()
         self.greenlet.throw()

@@ -117,7 +117,7 @@ class _SessionChannel(Channel):
     """A channel of a ZooKeeper session. It has the interface of ``lab.simulated.network.Channel``."""
 
     def __init__(
-        self, link: "Link", ends: tuple[str, str], at: Process | None, receive: Callable[[Any], object]
+        self, link: Link, ends: tuple[str, str], at: Process | None, receive: Callable[[Any], object]
     ) -> None:
         super().__init__(ends, at, receive)
         self._link = link

@@ -178,7 +178,8 @@ class _ChangedSources:
         if name not in self.changed:
             return None
         self.was_used = True
-        return spec_from_loader(name, _Loader(name, *self.changed[name]))
+        loader: Any = _Loader(name, *self.changed[name])  # the stubs still ask for load_module
+        return spec_from_loader(name, loader)
 
 
 @contextmanager

@@ -47,7 +47,7 @@ class Scenario:
     lines: tuple[Line, ...]
 
     @classmethod
-    def parse(cls, text: str, name: str = "the scenario") -> "Scenario":
+    def parse(cls, text: str, name: str = "the scenario") -> Scenario:
         """Split a text into its lines. Whether a move is possible shows only when it is played.
 
         Args:
@@ -82,7 +82,7 @@ class Scenario:
         return cls(name, tuple(lines))
 
     @classmethod
-    def read(cls, path: Path) -> "Scenario":
+    def read(cls, path: Path) -> Scenario:
         """Read and parse the file ``path``.
 
         Raises:

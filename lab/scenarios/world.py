@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from app.checker.history import History, Recorder, Value, Version
 from app.trace import hooks
@@ -18,8 +18,6 @@ from lab.scenarios.hub import NeverEnds, Process, StillHub
 from lab.scenarios.links import NO_DELAY, Channel, Envelope, Link, Message
 from lab.simulated.kazoo_client import Client
 from lab.simulated.zookeeper_server import SimulatedEnsemble
-
-T = TypeVar("T")
 
 ZOOKEEPER = "zk"
 SECOND_NS = 10**9
@@ -148,7 +146,7 @@ class World(ABC):
         self.facts.append(Fact("delivered", (client, peer), request, request))
         self.facts.append(Fact("delivered", (peer, client), reply, reply))
 
-    def call(self, action: Callable[[], T], name: str | None = None) -> T:
+    def call[T](self, action: Callable[[], T], name: str | None = None) -> T:
         """Run code that may wait for replies during the set-up, and return its result.
 
         Args:

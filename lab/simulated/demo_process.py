@@ -114,7 +114,7 @@ def _refuse_thread() -> NoReturn:
     )
 
 
-def _exit_if_refused(failure: "threading.ExceptHookArgs") -> None:
+def _exit_if_refused(failure: threading.ExceptHookArgs) -> None:
     """End the run if a thread was refused. A verdict without that thread's operations would mislead."""
     if not isinstance(failure.exc_value, BadSettingError):
         threading.__excepthook__(failure)

@@ -54,7 +54,7 @@ class ClientConnection:
         timeout_s: The timeout for the server's handshake response, in seconds.
     """
 
-    def __init__(self, owner: "_Connections", server: servers.SimulatedServer, timeout_s: float) -> None:
+    def __init__(self, owner: _Connections, server: servers.SimulatedServer, timeout_s: float) -> None:
         self._owner, self._server, self._choose = owner, server, owner.choose
         self._client, self._line = client, line = owner.client, owner.line
         self._requests = line.channel("requests", partial(server.when_awake, self._arrived))

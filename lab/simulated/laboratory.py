@@ -64,7 +64,7 @@ class Laboratory(SimulatedEnvironment):
         process = hubs.get_hub().acting
         return next((machine for machine in self.machines.values() if machine.process is process), None)
 
-    def dial(self, host: str, port: int) -> "_FakeSocket":
+    def dial(self, host: str, port: int) -> _FakeSocket:
         """Return a socket-like connection to the worker named ``host``. The port is ignored."""
         return _FakeSocket(self.machines[host])
 

@@ -108,7 +108,7 @@ def _peak_bytes(run: _Run) -> int:
         tracemalloc.stop()
 
 
-def _open(browser: "Browser", page: Path, seeking: str, seeks: int) -> tuple[float, float, float]:
+def _open(browser: Browser, page: Path, seeking: str, seeks: int) -> tuple[float, float, float]:
     """Return the milliseconds to open a page, the milliseconds of one seek, and the heap's bytes."""
     with closing(browser.new_context(viewport={"width": 1366, "height": 768})) as context:
         tab = context.new_page()

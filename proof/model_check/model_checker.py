@@ -36,7 +36,7 @@ class SearchResult(NamedTuple):
     """
 
     states: int
-    steps: tuple["Request | PrimaryBackupStep", ...] = ()
+    steps: tuple[Request | PrimaryBackupStep, ...] = ()
     broken: Any = None
 
 

@@ -36,6 +36,6 @@ def _quota(files: list[Path]) -> int | None:
     """Return quota / period, rounded up; None if the files are missing or set no limit ("max" or -1)."""
     try:
         quota, period = (int(word) for file in files for word in file.read_text(encoding="ascii").split())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return math.ceil(quota / period) if quota > 0 and period > 0 else None

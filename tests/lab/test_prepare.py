@@ -218,8 +218,7 @@ def test_packages_that_the_list_has_lost_are_reported_with_that_list(tmp_path, m
 
 def test_supported_python_versions_match_the_makefile():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
-    versions = [f"3.{minor}" for minor in range(prepare.OLDEST[1], prepare.NEWEST[1] + 1)]
-    assert f"for python in {' '.join(versions)}; do" in makefile
+    assert f"--python-version {prepare.format_version(prepare.SUPPORTED)} --python-platform" in makefile
 
 
 @pytest.mark.parametrize("user_id", [0, 1000])

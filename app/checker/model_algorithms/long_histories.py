@@ -17,7 +17,6 @@ from graphlib import CycleError, TopologicalSorter
 from heapq import heappop, heappush, nlargest
 from itertools import count, pairwise
 from operator import attrgetter
-from typing import TypeVar
 
 from app.checker.consistency_models import ModelName, Versions, find_model_violation
 from app.checker.history import History, Operation, Value, possibly_effective, successful_reads, writes
@@ -29,7 +28,6 @@ LONG = 2_000  # operations. The exact algorithms are quick on fewer.
 MAX_EXACT = 10_000  # operations. The exact algorithms need about 50 MB for so many.
 _NEIGHBOURS = 50
 _SUSPECT_EDGES = 2
-_Node = TypeVar("_Node")
 
 
 class _NoOrder(Exception):
@@ -187,6 +185,6 @@ def _require_real_time(order: Sequence[Operation]) -> None:
         last_begun = max(last_begun or write, write, key=attrgetter("invoked_ns"))
 
 
-def _most_backward(cycle: Sequence[_Node], moment: Callable[[_Node], float]) -> list[tuple[_Node, _Node]]:
+def _most_backward[Node](cycle: Sequence[Node], moment: Callable[[Node], float]) -> list[tuple[Node, Node]]:
     """Return the edges of a cycle that lead furthest back in time. They are the likeliest faults."""
     return nlargest(_SUSPECT_EDGES, pairwise(cycle), key=lambda edge: moment(edge[0]) - moment(edge[1]))

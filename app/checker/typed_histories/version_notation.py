@@ -65,7 +65,7 @@ class Step:
         """The version that is read or written."""
         return self.versions[-1]
 
-    def precedes(self, other: "Step") -> bool:
+    def precedes(self, other: Step) -> bool:
         """Return whether the drawing shows that this entry comes before another."""
         if self.line == other.line:
             return self.end < other.end

@@ -21,7 +21,7 @@ The protocol is in app/consistency/causal.py, and docs/protocols/causal.md expla
 
 from collections.abc import Callable
 from functools import partial
-from typing import Literal, TypeVar
+from typing import Literal
 
 from app.checker.causal_checks import judge_causal_run
 from app.checker.history import Value
@@ -37,8 +37,6 @@ from app.harness.causal_client import RecordedClient
 
 # isort: split
 import eventlet  # after app, which configures eventlet and silences its warning
-
-T = TypeVar("T")
 
 _MEANINGS: dict[Guarantee, str] = {
     "read your writes": "a client's reads reflect all its earlier writes",
@@ -248,7 +246,7 @@ def _end(group: ReplicaGroup, guarantee: Guarantee) -> None:
     group.check(guarantee)
 
 
-def _at_replica_2(
+def _at_replica_2[T](
     group: ReplicaGroup,
     client: RecordedClient,
     operation: Literal["read", "write"],

@@ -105,11 +105,11 @@ class TourService:
         self._runs[run_id] = participation
         participation.start()
 
-    def _end(self, participation: "Participation") -> None:
+    def _end(self, participation: Participation) -> None:
         if self._runs.pop(participation.run_id, None) is participation:
             self._stopping.spawn_n(self._stop_and_remove, participation)
 
-    def _stop_and_remove(self, participation: "Participation") -> None:
+    def _stop_and_remove(self, participation: Participation) -> None:
         participation.stop()
         try:
             tpool.execute(_remove, self._folder / participation.run_id)

@@ -182,11 +182,11 @@ class Reply(Message):
     clock_ns: int = 0
 
     @classmethod
-    def from_error(cls, error: AppError) -> "Reply":
+    def from_error(cls, error: AppError) -> Reply:
         """Return a reply that carries ``error``."""
         return cls(error=type(error).__name__, message=str(error))
 
-    def raise_if_error(self, ask_again: str) -> "Reply":
+    def raise_if_error(self, ask_again: str) -> Reply:
         """Return this reply if the request succeeded. Otherwise raise the error that it carries.
 
         An error of an unknown type is raised as ``InDoubt``.

@@ -61,7 +61,7 @@ class Participation:
         run_id: str,
         hosts: str,
         folder: Path,
-        on_end: Callable[["Participation"], None],
+        on_end: Callable[[Participation], None],
     ) -> None:
         self._client = client
         self._name = name

@@ -54,7 +54,7 @@ class ByteSlice(BaseModel, frozen=True, extra="forbid"):
     offset: NonNegativeInt = 0
 
     @classmethod
-    def of(cls, data: Buffer) -> "ByteSlice":
+    def of(cls, data: Buffer) -> ByteSlice:
         """Return a slice that holds ``data`` inline."""
         return cls(size=len(data), crc32=fast_crc.crc32(data), inline=b64encode(data).decode())
 

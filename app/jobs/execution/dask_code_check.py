@@ -79,7 +79,7 @@ def _current_source(name: str) -> str:
     """Return the source of a module on this machine, or nothing if only the workers have it."""
     try:
         spec = find_spec(name)
-    except (ImportError, ValueError):
+    except ImportError, ValueError:
         return ""
     return _source(spec) if spec else ""
 

@@ -72,7 +72,11 @@ class _Container(_Place):
 
     def changes(self) -> list[str]:
         now = self._read()
-        return [] if len(now) == len(self._saved) and all(map(is_, now, self._saved)) else [self._name]
+        return (
+            []
+            if len(now) == len(self._saved) and all(map(is_, now, self._saved, strict=False))
+            else [self._name]
+        )
 
     def contents(self) -> list[tuple[str, object]]:
         attributes = getattr(self._holder, "__dict__", None)  # a subclass has them

@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from app.jobs.execution.calls import Call, CallResult, Cut, Finish, Map, Reduce
+from app.jobs.execution.calls import Call, Cut, Finish, Map, Reduce
 from app.jobs.execution.checksummed_files import EMPTY, ByteSlice
 from app.jobs.execution.contract import ContractError, check_ranges
 from app.jobs.execution.forked_call import try_in_a_copy
@@ -194,7 +194,7 @@ def _run(
     ``between_calls`` looks at ``state_size`` values. If they are many, it is called after only some tasks.
     """
 
-    def perform(call: Call[CallResult]) -> CallResult:
+    def perform[CallResult](call: Call[CallResult]) -> CallResult:
         encoded = call.answers.dump_json(call.perform(job, None))
         answer: CallResult = call.answers.validate_json(encoded)
         return answer

@@ -47,8 +47,8 @@ def with_alpha(source: OpenedImage, picture: Picture, array: Path) -> Picture:
         bottom = min(top + step, picture.height)
         box = 0, top, picture.width, bottom
         file.seek(top * picture.row_bytes)
-        pixels = np.frombuffer(file.read((bottom - top) * picture.row_bytes), picture.sample)
-        pixels = pixels.reshape(-1, picture.channels)
+        samples = np.frombuffer(file.read((bottom - top) * picture.row_bytes), picture.sample)
+        pixels = samples.reshape(-1, picture.channels)
         hidden = np.zeros(len(pixels), bool) if mask is None else np.asarray(mask.crop(box)).ravel() == 0
         if no_data is not None:
             is_converted = source.image.mode in ("P", "CMYK")

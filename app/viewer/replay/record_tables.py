@@ -5,13 +5,14 @@ therefore quicker to write, to compress and to read. ``static/replay/track.js`` 
 """
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 Data = dict[str, Any]
-_Key = TypeVar("_Key", bound=Hashable)
 
 
-def table(keys: Iterable[_Key], describe: Callable[[_Key], Data], columns: dict[str, list[Any]]) -> Data:
+def table[Key: Hashable](
+    keys: Iterable[Key], describe: Callable[[Key], Data], columns: dict[str, list[Any]]
+) -> Data:
     """Return a table with one record for each key.
 
     Args:
@@ -19,7 +20,7 @@ def table(keys: Iterable[_Key], describe: Callable[[_Key], Data], columns: dict[
         describe: Returns the shared fields for a key. It is called once for each distinct key.
         columns: For each of the other fields, its value in each record.
     """
-    numbers: dict[_Key, int] = {}
+    numbers: dict[Key, int] = {}
     rows = [numbers.setdefault(key, len(numbers)) for key in keys]
     return {"shared": [describe(key) for key in numbers], "rows": rows, "columns": columns}
 

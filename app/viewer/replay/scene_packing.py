@@ -9,7 +9,7 @@ import json
 import zlib
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from app.checker.operation_descriptions import natural_sort_key
 from app.trace import is_blocked
@@ -26,8 +26,6 @@ _MOST_LINES = 4
 _COMPRESSION_LEVEL = 5
 _NEAR_THE_END = 6
 _STATE_TEXTS = State._fields[: State._fields.index("replies")]
-
-_Item = TypeVar("_Item")
 
 
 def pack(board: Storyboard, witness: Collection[int], sources_of: Callable[[int | None], list[int]]) -> Data:
@@ -91,7 +89,7 @@ class _Packer:
         board = self._board
         messages = self._by_part((message, message.sent, message.ended) for message in board.messages)
         bars = self._by_part((bar, bar.began, bar.ended) for bar in board.bars.values())
-        parts = map(self._part, range(self._part_count), messages, bars)
+        parts = map(self._part, range(self._part_count), messages, bars, strict=False)
         routes = {(each.source, each.target) for each in board.messages}
         links = {tuple(sorted(self._lanes[lane] for lane in route)) for route in routes}
         faults = [number for number, step in enumerate(board.steps) if step.kind == "fault"]
@@ -131,9 +129,9 @@ class _Packer:
     def _end(self, bar: Bar) -> float:
         return self._length if bar.ended is None else bar.ended
 
-    def _by_part(self, extents: Iterable[tuple[_Item, float, float | None]]) -> list[list[_Item]]:
+    def _by_part[Item](self, extents: Iterable[tuple[Item, float, float | None]]) -> list[list[Item]]:
         """Return the items of each part, given each item with the positions at which it begins and ends."""
-        parts: list[list[_Item]] = [[] for _ in range(self._part_count)]
+        parts: list[list[Item]] = [[] for _ in range(self._part_count)]
         for item, began, ended in extents:
             first = int(began - MARGIN) // PART_LENGTH if began > MARGIN else 0
             last = self._part_count if ended is None else int(ended + MARGIN) // PART_LENGTH

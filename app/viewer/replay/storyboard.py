@@ -27,7 +27,7 @@ class State(NamedTuple):
     fault: str = ""
     doubt: str = ""
     replies: tuple[tuple[str, str], ...] = ()
-    cut_from: tuple["Lane", ...] = ()
+    cut_from: tuple[Lane, ...] = ()
     host: str = ""
 
 

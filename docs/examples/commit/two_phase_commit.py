@@ -144,7 +144,7 @@ class TransferStore:
             else:
                 request = self._client.set_async(path, data, version=part.version)
             zk.wait(request, zk.Deadline(zk.STEP_S))
-        except (BadVersionError, NodeExistsError):
+        except BadVersionError, NodeExistsError:
             return False
         if self._on_write:
             self._on_write(bank, state)

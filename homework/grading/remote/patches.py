@@ -57,7 +57,7 @@ class PatchWatch:
 
 
 def _current() -> list[Any]:
-    return list(map(dict.get, _NAMESPACES, _NAMES))
+    return list(map(dict.get, _NAMESPACES, _NAMES, strict=False))
 
 
 def apply_patches(patches: Patches) -> None:

@@ -2,23 +2,22 @@
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
-
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
+from typing import Any
 
 # In the judge, this list has a function that calls a module's function in the submission's process.
 delegates: list[Callable[..., Any]] = []
 
 
-def beside_the_submission(function: Callable[_Arguments, _Result]) -> Callable[_Arguments, _Result]:
+def beside_the_submission[**Arguments, Result](
+    function: Callable[Arguments, Result],
+) -> Callable[Arguments, Result]:
     """Make a module's function run in the submission's process, if the submission has one of its own."""
 
     @wraps(function)
-    def call(*arguments: _Arguments.args, **keywords: _Arguments.kwargs) -> _Result:
+    def call(*arguments: Arguments.args, **keywords: Arguments.kwargs) -> Result:
         if not delegates:
             return function(*arguments, **keywords)
-        result: _Result = delegates[-1](function.__module__, function.__name__, *arguments, **keywords)
+        result: Result = delegates[-1](function.__module__, function.__name__, *arguments, **keywords)
         return result
 
     return call

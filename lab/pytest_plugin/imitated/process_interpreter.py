@@ -36,7 +36,7 @@ from lab.pytest_plugin.runner.blocking_calls import BlockingCalls
 KILLED = -9
 _FIRST_PID = 5_000_001  # above the largest id of a real process
 _REAL_PID = os.getpid
-_interpreters: dict[ProcessThreads | None, "Interpreter"] = {}
+_interpreters: dict[ProcessThreads | None, Interpreter] = {}
 
 
 class _Screen(io.RawIOBase):

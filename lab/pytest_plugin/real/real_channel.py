@@ -62,7 +62,7 @@ class Channel:
         with line:
             try:
                 kind, *arguments = _read(line)
-            except (ConnectionError, EOFError):  # the sender was killed or interrupted
+            except ConnectionError, EOFError:  # the sender was killed or interrupted
                 return
             answer = channel.encode(self._handlers[kind](*arguments))
             with suppress(OSError):

@@ -75,7 +75,7 @@ _HAS_REPLIED = 97  # an exit status that a test's own os._exit is unlikely to ha
 class _RunServer:
     """The plugin that replaces pytest's loop over the tests. ``run`` exists in a fork."""
 
-    run: "SingleRun"
+    run: SingleRun
 
     def __init__(self) -> None:
         self.__name__ = SERVER_PLUGIN

@@ -138,7 +138,7 @@ def tiff_bytes(kind):
             bigtiff=big, metadata=None, maxworkers=1,
             compressionargs={"level": 0} if kind.compression == "LZMA" else None, **options,
         )  # fmt: skip
-    except (ValueError, TypeError, NotImplementedError, RuntimeError, KeyError):
+    except ValueError, TypeError, NotImplementedError, RuntimeError, KeyError:
         return None
     return out.getvalue()
 

@@ -26,7 +26,7 @@ def test_thirty_clients_fetch_all_their_ninety_results(cluster):
             cluster.ended(job_id)
         results = list(clients.map(cluster.result, jobs))
 
-    assert list(map(is_equalized, results, pictures)) == [True] * 90
+    assert list(map(is_equalized, results, pictures, strict=False)) == [True] * 90
 
 
 @pytest.mark.timeout(600)

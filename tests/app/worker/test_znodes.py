@@ -57,7 +57,7 @@ class Subtree:
     path: str
     data: bytes
     ephemeral: bool
-    below: list["Subtree"] = field(default_factory=list)
+    below: list[Subtree] = field(default_factory=list)
 
 
 def snapshot(client, path):

@@ -99,7 +99,7 @@ def test_the_sites_grader_accepts_all_habits(tmp_path):
 def test_gradescopes_separate_user_may_have_all_habits(tmp_path):
     try:
         subprocess.run([sys.executable, "-c", "import kazoo"], user=NOBODY, check=True)
-    except (OSError, ValueError, subprocess.CalledProcessError):
+    except OSError, ValueError, subprocess.CalledProcessError:
         pytest.skip("this test needs root, and a Python that another user can run")
     handed_in(with_habits(eventual_answers.RIGHT, "newer"), tmp_path)
     assert next(reports("eventual", tmp_path, "", Sandbox((NOBODY, NOBODY))))["score"] == 50

@@ -29,7 +29,7 @@ def slowest(over, url):
                 response = connection.getresponse()
                 response.read()
                 succeeded = response.status == 200
-            except (OSError, http.client.HTTPException):
+            except OSError, http.client.HTTPException:
                 succeeded = False
             worst = max(worst, time.monotonic() - began if succeeded else float("inf"))
     return worst

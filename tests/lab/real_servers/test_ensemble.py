@@ -118,7 +118,7 @@ def test_partitioned_follower_serves_stale_reads_at_first(ensemble):
             ahead.set("/stale", b"new")
             try:
                 assert behind.get_async("/stale").get(timeout=3)[0] == b"old"
-            except (KazooException, behind.handler.timeout_exception):
+            except KazooException, behind.handler.timeout_exception:
                 return False  # on a slow machine the follower notices the partition first
             finally:
                 cut.heal()

@@ -49,7 +49,7 @@ def test_every_growth_has_title_units_exponents_and_its_loads():
 
 def with_another(values):
     """Return the sample report with a second series in its growth plot."""
-    measurements, line = report(), Series("another", tuple(map(Point, (3, 17, 51), values)))
+    measurements, line = report(), Series("another", tuple(map(Point, (3, 17, 51), values, strict=False)))
     measurements.growths = [replace(growth, series=(*growth.series, line)) for growth in measurements.growths]
     return measurements
 

@@ -210,7 +210,7 @@ def test_live_accepts_the_same_numbers_and_texts_as_the_workers(key):
     def is_accepted(parse, text):
         try:
             parse(text)
-        except (ValueError, Malformed):
+        except ValueError, Malformed:
             return False
         return True
 

@@ -78,7 +78,7 @@ def ask(*message: Any, descriptor: int | None = None) -> Any:
             line.sendall(rest)
         line.shutdown(_socket.SHUT_WR)
         return marshal.loads(b"".join(iter(partial(line.recv, CHUNK_BYTES), b"")))
-    except (ConnectionError, FileNotFoundError, ProcessLookupError, EOFError):  # the test has ended
+    except ConnectionError, FileNotFoundError, ProcessLookupError, EOFError:  # the test has ended
         os.kill(os.getpid(), signal.SIGKILL)
     finally:
         line.close()
