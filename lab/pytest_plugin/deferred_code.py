@@ -50,8 +50,8 @@ def returns_nothing(function: Any) -> bool:
     if type(function) is not FunctionType or function.__name__ == "<lambda>":
         return False
     for before, step in pairwise(dis.get_instructions(function)):
-        is_none = before.opname == "LOAD_CONST" and before.argval is None and not step.is_jump_target
-        if step.opname == "RETURN_VALUE" and not is_none:
+        is_none = before.opname == "LOAD_COMMON_CONSTANT" and before.argval is None
+        if step.opname == "RETURN_VALUE" and (step.is_jump_target or not is_none):
             return False
     return True
 
