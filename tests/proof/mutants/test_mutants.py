@@ -63,7 +63,8 @@ def test_no_mutant_uses_an_undefined_name(unmutated_tree, tmp_path):
     for mutant in MUTANTS:
         patch_copies(mutant, unmutated_tree, tmp_path / mutant.workload / mutant.name)
     rules = "F821,F822,F823"
-    found = python("-m", "ruff", "check", "--isolated", "--no-cache", "--select", rules, tmp_path)
+    options = "--isolated", "--no-cache", "--target-version=py314", "--select", rules
+    found = python("-m", "ruff", "check", *options, tmp_path)
     assert found.returncode == 0, found.stdout
 
 
