@@ -7,8 +7,9 @@ import pytest
 
 import lab.__main__  # noqa: F401 (its annotations name the real Popen, which the tools replace)
 from app.os_support import WSL_HINT
-from lab import check
+from lab import check, prepare
 from tests.app.demo.test_without_posix import on_windows
+from tests.commands import ROOT, python
 from tests.conftest import nobody_listens
 from tests.k8s.conftest import Tools, tools  # noqa: F401 (a fixture)
 from tests.k8s.fake_tool import HERE
@@ -39,6 +40,15 @@ def test_complete_setup_needs_no_remedy(tools):  # noqa: F811
     assert {mark for mark, _ in lines.values()} == {"ok"}
     assert list(lines) == ["Python", "packages", "ZooKeeper", "port", "Docker", "minikube", "kubectl"]
     assert tools.cluster() == before
+
+
+def test_the_check_runs_before_any_package_is_installed(tmp_path):
+    variables = {"PATH": str(tmp_path), "DOCKER_HOST": "unix:///nowhere/docker.sock"}
+
+    process = python("-I", "-S", "-c", prepare.CHECK, ROOT, tmp_path / "venv", env=variables)
+
+    assert process.stderr == ""
+    assert "not yet installed" in process.stdout
 
 
 def answer_once(server):

@@ -4,7 +4,10 @@ A primary also reports its decision, "committed" or "aborted". The names appear 
 also sends them to the tour's process, which may belong to another release.
 """
 
-from app.consistency.engine.transactions import Decision
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:  # `make check` imports this module, and must run without kazoo
+    from app.consistency.engine.transactions import Decision
 
 ON_PRIMARYS_DISK = "primary has it on disk"
 PUBLISHED = "published"
