@@ -20,7 +20,7 @@ _NOT_EVERYWHERE = {
     "profiling", "re.prefixmatch", "typing.NoExtraItems", "typing.TypeForm", "typing.disjoint_base",
     "msvcrt", "tkinter", "turtle", "winreg", "winsound",
 }  # fmt: skip
-_RISK = "Your instructor's grader may then fail to run your code."
+_RISK = "The course site or your instructor's grader may then fail to run your code."
 
 
 def portability_warnings(name: str, file: Path) -> list[str]:

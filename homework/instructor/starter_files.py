@@ -16,7 +16,7 @@ MAX_BYTES = 1 << 17
 _DEFINITION = re.compile(rb"^(?:def|class) +(\w+)", re.MULTILINE)
 # A helper file for any assignment may define these names, so they do not show which assignment a file solves.
 _COMMON_NAMES = frozenset({b"merge", b"required"})
-_IMPORT = re.compile(rb"^[ \t]*(?:from|import) .*", re.MULTILINE)
+_IMPORT = re.compile(rb"^[ \t]*(?:from|import|lazy) .*", re.MULTILINE)
 # With one of these words in a path, the student says that the file is not the one to grade.
 _SET_ASIDE = re.compile(r"(?<![a-z])(?:old|backup|bak|draft|tests?)(?![a-z])")
 

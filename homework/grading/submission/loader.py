@@ -10,6 +10,7 @@ import os
 import sys
 import traceback
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import lru_cache
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
@@ -57,12 +58,15 @@ class _OwnModules:
         self._path = sys.path.copy()
         self._subfolders: list[str] = []
         self._found: dict[str, ModuleSpec] = {}
+        self._is_for_student = False
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: object = None
     ) -> ModuleSpec | None:
         callers = traceback.walk_stack(sys._getframe())  # noqa: SLF001 (it is documented)
-        if not any(frame.f_code.co_filename in self.files for frame, _ in callers):
+        if not self._is_for_student and not any(
+            frame.f_code.co_filename in self.files for frame, _ in callers
+        ):
             return None
         spec = self._own_spec(name, path)
         if spec is not None:
@@ -89,6 +93,16 @@ class _OwnModules:
     def _note_subfolders(self) -> None:
         added = [os.fspath(entry) for entry in sys.path if entry not in (*self._path, *self._subfolders)]
         self._subfolders += [entry for entry in added if Path(entry).resolve().is_relative_to(self._folder)]
+
+    def perform_lazy_imports(self, module: ModuleType) -> None:
+        """Perform a module's lazy imports now. Otherwise the grader would cause them, and not the student."""
+        self._is_for_student = True
+        try:
+            for name in list(vars(module)):
+                with suppress(ImportError):  # the student may never use this name
+                    getattr(module, name)
+        finally:
+            self._is_for_student = False
 
     def names(self) -> list[str]:
         """Return the names of the modules that this hook has supplied."""
@@ -168,6 +182,7 @@ def load_submission(file: Path, *, module_name: str = "answer", folder: Path | N
     try:
         with replacing_log_handlers(), own_streams():
             StudentLoader(module_name, str(file)).exec_module(module)
+            hook.perform_lazy_imports(module)
     finally:
         hook.restore_path()
     look_up_by_caller([module_name, *hook.names()], globals())

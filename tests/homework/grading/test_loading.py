@@ -14,6 +14,7 @@ from homework.grading.case_runner import load_submission
 from homework.grading.isolated_run import copy_with_submission, replace_reference, run_simulation
 from homework.grading.played_solution import PlayedSolution
 from homework.grading.portability import portability_warnings
+from homework.instructor.starter_files import other_versions
 from lab.scenarios import Scenario, transcript
 from tests.commands import ROOT
 from tests.homework import complaints, first_complaint, quorum_answers
@@ -151,3 +152,19 @@ def test_each_load_unpickles_its_own_class(start, tmp_path):
     (tmp_path / "mine.py").write_text(f"{start}\n{copies}", encoding="utf-8")
     first, second = (load_submission(tmp_path / "mine.py") for _ in range(2))
     assert first.copied() is first.Entry is not second.Entry is second.copied()
+
+
+def test_a_function_can_be_imported_lazily_from_a_second_file(tmp_path):
+    (tmp_path / "rules.py").write_text(quorum_answers.RIGHT, encoding="utf-8")
+    names = ", ".join(quorum_cases.ASSIGNMENT.names)
+    (tmp_path / "mine.py").write_text(f"lazy from rules import {names}\nlazy import unused", encoding="utf-8")
+
+    assert not any(complaints("quorum", tmp_path / "mine.py"))
+
+
+def test_a_lazily_imported_file_is_no_other_version_of_the_solution(tmp_path):
+    texts = {"quorum.py": "lazy from rules import newest", "rules.py": quorum_answers.RIGHT}
+    for name, text in texts.items():
+        (tmp_path / name).write_text(text, encoding="utf-8")
+
+    assert other_versions("quorum", Path("quorum.py"), {Path(name): tmp_path / name for name in texts}) == []
