@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 from app.project.protocols import CAUSAL
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading.edge_inputs import BOUNDARIES, separate
+from homework.grading.edge_inputs import BOUNDARIES, UNSHARED, separate
 from homework.grading.growth import work_grows
 
 _Vector: TypeAlias = tuple[int, ...]
@@ -27,9 +27,9 @@ _GUARANTEES = {
 _MAX_SMALL_ENTRY = 101
 # These are cheap even for a function that lists the writes, and still expose `is` in place of `==`.
 _ONE_LARGER_ENTRY = (
-    ((257, 0, 1), (258, 0, 1)),
-    ((258, 0, 1), (257, 0, 1)),
-    ((1, 257, 0), (1, separate(257), 1)),
+    ((UNSHARED, 0, 1), (UNSHARED + 1, 0, 1)),
+    ((UNSHARED + 1, 0, 1), (UNSHARED, 0, 1)),
+    ((1, UNSHARED, 0), (1, separate(UNSHARED), 1)),
 )
 _NO_RESULT = "{} returned None, but it must return True or False. Does every path end with a return?"
 

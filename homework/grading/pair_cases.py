@@ -10,7 +10,7 @@ from app.consistency.engine.fencing import Epoch
 from app.consistency.engine.transactions import Ack, Digest
 from app.project.protocols import PRIMARY_BACKUP
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading.edge_inputs import BOUNDARIES, separate
+from homework.grading.edge_inputs import BOUNDARIES, UNSHARED, separate
 
 
 class _StatedEpoch(Epoch):
@@ -38,7 +38,7 @@ _ALONE = _StatedEpoch(_LATE.number + 1, "worker-10", "b")
 
 def _edge_acks(*epochs: Epoch) -> Iterator[tuple[Ack, Digest]]:
     """Yield a valid ACK for each epoch with a backup, and ACKs that differ slightly from a valid one."""
-    for digest in (Digest.of(b""), Digest.of(bytes(1000))):
+    for digest in (Digest.of(b""), Digest.of(bytes(UNSHARED))):
         hashes = digest.sha256, f"0{digest.sha256[1:]}", f"{digest.sha256[:-1]}0"
         authors, numbers = ("worker-1", "worker-10", "worker-100"), {epoch.number for epoch in epochs}
         for author, number, sha256 in product(authors, sorted({*numbers, _LATER.number}), hashes):

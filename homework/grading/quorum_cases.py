@@ -9,7 +9,7 @@ from types import ModuleType
 from app.consistency.engine.versions import UNWRITTEN, Version, Versioned
 from app.project.protocols import QUORUM
 from homework.grading import Assignment, Mistake, Severity
-from homework.grading.edge_inputs import BOUNDARIES, separate
+from homework.grading.edge_inputs import BOUNDARIES, UNSHARED, separate
 
 OLD, NEW = Versioned(Version(2, "k"), b"green"), Versioned(Version(3, "c"), b"blue")
 # Two writers have chosen the same counter.
@@ -59,7 +59,7 @@ def _generated_answers() -> list[list[Versioned]]:
         # Only one replica has the newest version, in each position.
         inputs += [[OLD] * at + [NEW] + [OLD] * (size - at - 1) for at in range(size)]
     pairs = [(Version(counter, "b"), Version(counter + 1, "a")) for counter in BOUNDARIES]
-    pairs += [(Version(1000, lower), Version(1000, higher)) for lower, higher in _SIMILAR_IDS]
+    pairs += [(Version(UNSHARED, lower), Version(UNSHARED, higher)) for lower, higher in _SIMILAR_IDS]
     pairs.append((Version(4, "ab"), Version(4, "b")))  # the longer id is the smaller one
     for lower, higher in pairs:
         old, new = Versioned(lower, b"green"), Versioned(higher, b"blue")
