@@ -131,6 +131,8 @@ def tiff_bytes(kind):
         options["bitspersample"] = bits
     if kind.predictor != "no predictor":
         options["predictor"] = PREDICTORS[kind.predictor]
+    if (kind.compression, type_, order, photometric) == ("JPEG", "uint16", ">", 2):
+        return None  # tifffile would declare 8 bits for a JPEG of 12, which is a damaged file
     out = io.BytesIO()
     try:
         tifffile.imwrite(
