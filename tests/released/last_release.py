@@ -7,7 +7,7 @@ import pytest
 from tests.commands import ROOT, ended
 from tests.prerequisites import require_program
 
-LAST_RELEASE, COMMIT = "19.0", "f693be41"
+LAST_RELEASE, COMMIT = "19.1", "94ba9cb7"
 
 
 def extract_release(folder, *paths):
