@@ -76,3 +76,11 @@ def test_the_typed_histories_are_unchanged(visit, recorded):
     for address, history in recorded["shown"]["histories"].items():
         visit("licences.txt")  # a new fragment alone would not load the page
         assert visit(address).locator("textarea").input_value() == history
+
+
+@pytest.mark.parametrize("recorded", RELEASES[RELEASES.index("19.1") :], indirect=True)
+def test_the_options_of_the_checker_are_unchanged(visit, recorded):
+    for address, options in recorded["shown"]["checker_options"].items():
+        visit("licences.txt")
+        page = visit(address)
+        assert {name: page.locator(f"[name={name}]").input_value() for name in options} == options
