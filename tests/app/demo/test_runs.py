@@ -40,6 +40,7 @@ def abandoned(client):
     """Create what a killed run leaves, a non-empty root without an owner, and return its path."""
     root = paths.run("hard-0123abcd")
     zk.ensure(client, (f"{root}/nodes", f"{root}/objects/x/replica_1"), zk.Deadline(STEP_S))
+    zk.wait(client.set_async(root, runs.MARK), zk.Deadline(STEP_S))
     return root
 
 

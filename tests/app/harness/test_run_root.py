@@ -1,4 +1,4 @@
-"""These tests check that a protected znode below a run's root stops neither that run nor a later one."""
+"""These tests check which znodes the clean-up of a run removes, and that a protected one stops no run."""
 
 import pytest
 from kazoo.security import make_digest_acl
@@ -53,26 +53,30 @@ def test_a_root_that_cannot_be_removed_causes_only_warnings(place, protect, monk
 
 
 @pytest.mark.parametrize(
-    ("name", "writes", "stays"),
+    ("name", "data", "stays"),
     [
-        ("mine", [], True),
-        ("mine", [b""], True),
-        ("mine-00000001", [], True),
-        ("mine-00000001", [b"data"], True),
-        ("hard-20270105", [], True),
-        ("mine-05012027", [b""], True),
-        ("hard-0123abcd", [], False),
-        ("cache-0123abcd", [b""], False),
+        ("easy-deadbeef", b"", True),
+        ("cache-0123abcd", b"", True),
+        ("hard-0123abcd", b"root of a run, or so I thought", True),
+        ("hard-0123abcd", b"root of a run", False),
+        ("any name", b"root of a run", False),
     ],
 )
-def test_a_run_removes_only_the_roots_of_killed_runs(place, monkeypatch, name, writes, stays):
+def test_a_run_removes_only_the_marked_roots_of_killed_runs(place, monkeypatch, name, data, stays):
     monkeypatch.setattr(run_root, "ORPHANED_AFTER_S", -1)
     client, root = place.client(), f"{paths.DEMOS}/{name}"
     client.ensure_path(f"{root}/child")
-    for data in writes:
-        client.set(root, data)
+    client.set(root, data)
 
     opened(place).close()
 
     client.sync("/")
     assert bool(client.exists(f"{root}/child")) == stays
+
+
+@pytest.mark.parametrize("cast", [(), ("worker-1",)])
+def test_a_root_is_marked_from_its_creation(place, cast):
+    client = place.client()
+    run = RunRoot(client, "test", cast)
+    run._make_root(zk.Deadline(20))
+    assert client.get(run.chroot)[0] == b"root of a run"
