@@ -9,25 +9,21 @@ from homework.instructor import gradescope
 from lab import course_modules, forgotten_files, project_files
 from lab.project_files import LIST, list_text
 
-PAGE = {
-    "app/web/static/page.js": 'import { Logs } from "./logs.js"; fetch("/static/names.json?v=2");',
-    "app/web/pages.py": 'load("vote.html"), load("page.js")',
-    "app/viewer/assets.py": 'MODULES = ("tabs",)',
-    "homework/grading/rubric.py": 'load("limits.toml")',
-    "homework/grading/grader.py": 'run("homework.grading.runner"), import_module(f"{__package__}.extra")',
-    "app/web/static/links.js": 'link("docs/tutorial.html"), show("exam")',
-    "demo_cache.py": "",
-}
-NEEDED = [
-    *("app/web/static/logs.js", "app/web/static/vote.html", "app/web/static/names.json"),
-    *("app/viewer/static/tabs.js", "homework/grading/limits.toml"),
-    *("homework/grading/runner.py", "homework/grading/extra.py", "homework/grading/quorum_in_place.py"),
-    *("docs/exercises/ack_first.patch", "homework/quorum.py", "lab/scenarios/protocols/quorum_moves.py"),
+PAGE = {"app/web/pages.py": "lazy from app import (\n    tuning,\n)", "demo_cache.py": ""}
+FORGOTTEN = [
+    *("app/web/static/logs.js", "app/web/static/old/pages.py", "app/jobs/stop_words.txt"),
+    *("homework/grading/limits.csv", "homework/grading/quorum_in_place.py", "homework/quorum.py"),
+    *("docs/exercises/ack_first.patch", "lab/scenarios/protocols/quorum_moves.py"),
 ]
 PRIVATE = [
-    *("app/web/static/my_logs.js", "app/web/static/old/page.js", "app/runner.py"),
-    *("homework/grading/exam_cases.py", "homework/grading/quorum.py", "docs/exercises/exam.patch"),
-    *("homework/exam.py", "docs/exercises/ack_first.md", "docs/exercises/quorum.txt", "docs/tutorial.html"),
+    *(
+        "grades.csv",
+        "homework/exam.py",
+        "homework/submissions/a/quorum.py",
+        "docs/examples/exam/demo_exam.py",
+    ),
+    *("app/.notes.py", "app/.idea/a.xml", "app/#pages.py#", "app/pages.py.orig", "docs/~$exam.docx"),
+    *("docs/Thumbs.db", "k8s/outside_the_output.yaml"),
 ]
 FOLDERS = ["app", "docs", "homework", "lab"]
 
@@ -68,7 +64,7 @@ def test_lint_does_not_ask_to_publish_an_instructors_files(add):
     assert forgotten_files.main() == 0
 
 
-@pytest.mark.parametrize("name", NEEDED)
+@pytest.mark.parametrize("name", FORGOTTEN)
 def test_an_output_that_would_miss_a_file_is_refused(add, name):
     add(name)
 
@@ -77,12 +73,30 @@ def test_an_output_that_would_miss_a_file_is_refused(add, name):
 
 
 @pytest.mark.parametrize("name", PRIVATE)
-def test_a_private_file_that_nothing_loads_stays_out_without_a_refusal(add, name):
+def test_a_file_that_is_no_source_of_the_output_stays_out_without_a_refusal(add, name):
     add(name)
 
     forgotten_files.require_complete("the handout", FOLDERS, ["quorum"])
 
     assert name not in project_files.project_files()
+
+
+@pytest.mark.parametrize("name", ["app/tuning.py", "app/jobs/letters.py", "lab/tab/mine.html", "app/exam.py"])
+def test_a_documented_addition_is_published_without_a_refusal(add, tmp_path, name):
+    add(name)
+    (tmp_path / name).write_text("lazy from app.jobs.job import Job", encoding="utf-8")
+    (tmp_path / "demo_exam.py").write_text("import app.exam", encoding="utf-8")
+
+    forgotten_files.require_complete("the handout", FOLDERS, ["exam"])
+
+    assert name in project_files.project_files(modules=["exam"])
+
+
+def test_the_refusal_of_a_full_folder_is_short(add):
+    add(*(f"app/old/{number}.py" for number in range(100, 200)))
+
+    with pytest.raises(BadSettingError, match=r"104\.py and 95 more"):
+        forgotten_files.require_complete("the handout", FOLDERS)
 
 
 @pytest.mark.parametrize(("modules", "is_published"), [([], False), (["exam"], True)])
