@@ -4,13 +4,13 @@ It also explains two mistakes in a user's demo: a call of ``time.sleep``, and a 
 """
 
 import datetime
+import gc
 import os
 import sys
 import threading
 import time
-from importlib.machinery import ExtensionFileLoader
 from pathlib import Path
-from typing import Any, NoReturn, Self
+from typing import Any, NoReturn
 
 import eventlet
 from eventlet import hubs
@@ -21,41 +21,30 @@ from app.exit_statuses import USAGE
 from app.harness.run_folders import remove_own_folders
 from lab.simulated import clock
 
-_REAL_DATETIME = datetime.datetime
 _EXITING = threading.Lock()
 
 
-class _AnyDatetime(type):
-    def __instancecheck__(cls, instance: object) -> bool:
-        return isinstance(instance, _REAL_DATETIME)
+def _simulate_calendar() -> None:
+    """Let ``datetime.now`` and ``date.today`` ask ``time.time`` instead of the system.
 
+    The built-in classes are changed in place, because pickle and C extensions would notice a subclass.
+    """
 
-class _VirtualDatetime(datetime.datetime, metaclass=_AnyDatetime):
-    """A datetime that takes the current time from ``time.time``. The built-in class asks the system."""
-
-    __module__ = __qualname__ = "datetime"  # pickle finds the class by these names
-
-    @classmethod
-    def now(cls, tz: datetime.tzinfo | None = None) -> Self:
+    def now(cls: type[datetime.datetime], tz: datetime.tzinfo | None = None) -> datetime.datetime:
         return cls.fromtimestamp(time.time(), tz)
 
-    @classmethod
-    def utcnow(cls) -> Self:
+    def utcnow(cls: type[datetime.datetime]) -> datetime.datetime:
         return cls.now(datetime.UTC).replace(tzinfo=None)
 
+    def today(cls: type[datetime.date]) -> datetime.date:
+        return cls.fromtimestamp(time.time())
 
-def _load_extensions_with_real_datetime() -> None:
-    """Hide our class from C extensions. One that derives from it, as in pandas, would crash the process."""
-    load = ExtensionFileLoader.exec_module
-
-    def exec_module(loader: ExtensionFileLoader, module: Any) -> None:
-        before, vars(datetime)["datetime"] = datetime.datetime, _REAL_DATETIME
-        try:
-            load(loader, module)
-        finally:
-            vars(datetime)["datetime"] = before
-
-    ExtensionFileLoader.exec_module = exec_module  # type: ignore[method-assign, assignment]
+    for kind, method in ((datetime.datetime, now), (datetime.datetime, utcnow), (datetime.date, today)):
+        (members,) = gc.get_referents(vars(kind))  # the dictionary behind the read-only view
+        members[method.__name__] = classmethod(method)
+    sys._clear_internal_caches()  # noqa: SLF001 (it is documented)
+    for recipe in (lease.NonBlockingLease, lease.MultiNonBlockingLease):  # their last default is the clock
+        recipe.__init__.__defaults__ = (*recipe.__init__.__defaults__[:-1], datetime.datetime.utcnow)
 
 
 def become_demo_process(hub: clock.Hub) -> None:
@@ -81,10 +70,7 @@ def become_demo_process(hub: clock.Hub) -> None:
             process.go_on()
 
     time.sleep = sleep
-    datetime.datetime = _VirtualDatetime  # type: ignore[misc]
-    _load_extensions_with_real_datetime()
-    for recipe in (lease.NonBlockingLease, lease.MultiNonBlockingLease):  # their last default is the clock
-        recipe.__init__.__defaults__ = (*recipe.__init__.__defaults__[:-1], _VirtualDatetime.utcnow)
+    _simulate_calendar()
 
 
 def explain_blocking_mistakes() -> None:

@@ -8,10 +8,12 @@ from tests.commands import python
 
 PROGRAM = """
 import json, os
+from datetime import date, datetime
+BUILT_IN = type(date.today()), type(datetime.now())
 from lab.simulated.__main__ import begin
 begin(1)
 import time, eventlet
-from datetime import datetime, timedelta
+from datetime import date, datetime, timedelta
 from app.zookeeper import client as zk
 
 client = zk.connect(os.environ["ZK_HOSTS"], session_timeout_s=4)
@@ -34,11 +36,9 @@ from kazoo.retry import KazooRetry
 before = time.monotonic()
 KazooRetry().sleep_func(3)
 found["retry_s"] = round(time.monotonic() - before)
-import _imp, datetime as dates
-load, found["metaclasses"] = _imp.exec_dynamic, []
-_imp.exec_dynamic = lambda module: found["metaclasses"].append(type(dates.datetime).__name__) or load(module)
-import numpy.random
-found["clock_error_s"] = round(dates.datetime.now().timestamp() - time.time())
+found["days"] = [str(day)[:10] for day in (date.today(), datetime.today(), datetime.now())]
+found["simulated_day"] = time.strftime("%Y-%m-%d", time.localtime(time.time()))
+found["classes"] = [type(date.today()), type(datetime.now()), date, datetime] == [*BUILT_IN, *BUILT_IN]
 print(json.dumps(found), flush=True)
 os._exit(0)
 """
@@ -71,10 +71,10 @@ def test_a_session_expires_during_a_long_time_sleep(process_report):
     assert not process_report["alive"]
 
 
-def test_a_c_extension_loads_with_the_built_in_datetime(process_report):
-    """An extension of pandas derives from that class, and crashes if it is a class written in Python."""
-    assert set(process_report["metaclasses"]) == {"type"}
+def test_today_is_the_day_of_the_virtual_clock(process_report):
+    assert process_report["days"] == [process_report["simulated_day"]] * 3
 
 
-def test_datetime_follows_the_virtual_clock_after_an_extension_has_loaded(process_report):
-    assert process_report["clock_error_s"] == 0
+def test_dates_and_times_have_the_built_in_classes(process_report):
+    """An extension of pandas derives from datetime, and crashes if that is a class written in Python."""
+    assert process_report["classes"]
