@@ -12,11 +12,10 @@ from tests.commands import ROOT
 
 # Commands that work only in a clone.
 OF_A_CLONE = re.compile(r"\bmake [a-z-]+( [A-Z]+=|`|\"|$)|python3? -m |\.py --|\.venv/| -r req", re.M)
-# These files check their environment, or their message is for an older Python or about a pod.
+# These files check their environment, or their message is about a pod.
 ASKING = {
     "app/command_hints.py",
     "app/demo/__main__.py",
-    "app/__init__.py",
     "app/demo/console_output.py",
     "proof/on_kubernetes/steps.py",
 }

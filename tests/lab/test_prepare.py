@@ -70,7 +70,8 @@ def test_environment_is_recreated_when_its_python_is_gone(pip_commands, tmp_path
         (venv / "pyvenv.cfg").write_text(config.replace(f"version = {version}", "version = 3.10.1"))
 
     assert prepare.main([str(venv), "demo"]) == 0
-    assert "creating it again" in capsys.readouterr().err
+    cause = "has no working Python" if harm == "removed" else "was made for Python 3.10"
+    assert cause in capsys.readouterr().err
     assert prepare.version_of(prepare.python_of(venv)) == HERE
     assert len(pip_commands) == 2
 
@@ -98,6 +99,15 @@ def test_app_is_importable_in_isolated_mode(pip_commands, tmp_path):
     assert ended(prepare.python_of(venv), "-I", "-c", "import app", cwd="/").stdout == "found\n"
 
 
+def test_an_environment_elsewhere_gets_the_projects_path_as_a_plain_line(tmp_path, monkeypatch):
+    """Python 3.15 deprecates code in a .pth file."""
+    top, packages = tmp_path / "Zoé's course ", tmp_path / "venv/lib/python3.15/site-packages"
+    packages.mkdir(parents=True)
+    monkeypatch.setattr(prepare, "TOP", top)
+    prepare._add_project_to_path(tmp_path / "venv")
+    assert Path((packages / "k8s_zk_template.pth").read_text(encoding="utf-8").strip()) == top
+
+
 @pytest.mark.parametrize(("version", "word"), [((3, 9), "old"), ((3, 16), "new")])
 def test_unsupported_python_is_replaced_by_a_supported_one(monkeypatch, capsys, version, word):
     monkeypatch.setattr(sys, "version_info", version)
@@ -107,7 +117,7 @@ def test_unsupported_python_is_replaced_by_a_supported_one(monkeypatch, capsys, 
     assert re.search(f"too {word}.* /usr/bin/python3.15", capsys.readouterr().err)
 
     monkeypatch.setattr(shutil, "which", lambda name: None)
-    with pytest.raises(prepare.SetupError, match=r"3\.15 is needed.* 3\..*make PYTHON="):
+    with pytest.raises(prepare.SetupError, match=r"3\.15 is needed.* 3\..*install\.md.*make PYTHON="):
         prepare.find_supported_python()
 
 
@@ -118,28 +128,18 @@ def test_pip_is_shared_only_with_the_same_python_version(monkeypatch):
     assert [prepare.can_use_outer_pip(python) for python in ("its own", "newer")] == [True, False]
 
 
-@pytest.mark.parametrize(
-    ("said", "remedy"),
-    [
-        (
-            "Retrying (Retry(total=4)) after connection broken\nERROR: No matching distribution",
-            "network",
-        ),
-        ("ERROR: No matching distribution found for kazoo==99", "pip's message"),
-    ],
-)
-def test_advice_depends_on_pips_error(tmp_path, said, remedy):
+def test_pips_error_is_shown_before_one_line_of_advice(tmp_path):
     python = tmp_path / "bin" / "python"
     python.parent.mkdir()
     python.write_text(
-        f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *--version|*download*) ;;\n"
-        f"*) echo '{said}'; exit 1;; esac\n"
+        f"#!/bin/sh\ncase $* in *version_info*) echo 3 {HERE[1]};; *--version) ;;\n"
+        "*) echo 'Retrying\nERROR: No matching distribution'; exit 1;; esac\n"
     )
     python.chmod(0o755)
     result = ended("make", "setup", f"VENV={tmp_path}")
 
     assert result.returncode == 2
-    assert remedy in result.stderr
+    assert re.search(r"^Retrying\nERROR: No matching distribution\nsetup: .*network", result.stderr, re.M)
     assert not prepare.read_stamp(tmp_path)
 
 
@@ -229,17 +229,6 @@ def test_the_advice_for_a_missing_venv_module_updates_the_package_lists(user_id,
     monkeypatch.setenv(prepare.CONSENT_VARIABLE, "no")
     with pytest.raises(prepare.SetupError, match=r"apt-get update && (sudo )?apt-get install python3"):
         prepare.pip_for(sys.executable)
-
-
-def test_a_source_without_any_package_is_blamed_on_the_network(monkeypatch):
-    """For pip, a login page is an index that lists no versions."""
-    said = {"install": "ERROR: conflicting dependencies", "download": "ERROR: No matching distribution"}
-    monkeypatch.setattr(prepare, "pip_for", lambda python: [])
-    monkeypatch.setattr(prepare, "sources_of", lambda pip: {})
-    monkeypatch.setattr(prepare, "output_if_failed", lambda words, sources: [said[words[0]]])
-
-    with pytest.raises(prepare.SetupError, match="check the network"):
-        prepare.install("python", "demo")
 
 
 def test_a_moved_environment_of_uv_is_noticed_if_the_shell_is_bash(tmp_path, monkeypatch):

@@ -57,7 +57,7 @@ def test_an_older_python_is_refused_before_it_loads_any_other_module(package):
     assert process.returncode == USAGE
     loaded = [name for name in process.stdout.split() if name.partition(".")[0] in PACKAGES]
     assert {*loaded} == {package, "app", "app.exit_statuses"}
-    assert_one_line(process.stderr, "Python 3.15", "3.9", "make demo PYTHON=")
+    assert_one_line(process.stderr, "Python 3.15", "3.9", "docs/guides/install.md")
 
 
 @pytest.mark.parametrize("path", READ_FIRST)
