@@ -30,10 +30,10 @@ jobs:
     timeout-minutes: 20
     environment: {name: github-pages, url: "${{ steps.deployment.outputs.page_url }}"}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with: {python-version: "3.15"}
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
       - run: make site
       - uses: actions/upload-pages-artifact@v5

@@ -49,8 +49,9 @@ def returns_nothing(function: Any) -> bool:
         function = function.func if type(function) is partial else function.__func__
     if type(function) is not FunctionType or function.__name__ == "<lambda>":
         return False
+    *_, load_none, _ = dis.get_instructions(lambda: None)  # the instruction depends on Python's version
     for before, step in pairwise(dis.get_instructions(function)):
-        is_none = before.opname == "LOAD_COMMON_CONSTANT" and before.argval is None
+        is_none = before.opname == load_none.opname and before.argval is None
         if step.opname == "RETURN_VALUE" and (step.is_jump_target or not is_none):
             return False
     return True

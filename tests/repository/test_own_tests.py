@@ -148,3 +148,19 @@ def test_an_unclosed_client_of_the_projects_source_is_an_error(clone):
 def test_the_crash_test_passes_with_real_processes(clone, ensemble):
     command = "pytest test_mine.py --zookeeper-processes real"
     assert " 1 passed in " in run_crash_test(clone, "test_mine.py", command, ZK_HOSTS=ensemble.hosts)
+
+
+FORKS = """
+import multiprocessing
+def test_it(zookeeper):
+    child = multiprocessing.get_context("fork").Process(target=int)
+    child.start()
+    child.join()
+    assert child.exitcode == 0
+"""
+
+
+@pytest.mark.slow
+def test_a_users_test_may_fork(clone, ensemble):
+    (clone / "test_mine.py").write_text(FORKS, encoding="utf-8")
+    assert " 1 passed in " in run_pytest(clone, "pytest test_mine.py", ZK_HOSTS=ensemble.hosts)

@@ -57,17 +57,9 @@ def patch_threads(is_simulated: bool, sleep: Callable[[float], None]) -> None:
 
 def _separate_event_loops() -> None:
     """Give each green thread its own event loop. eventlet imports asyncio before it patches ``threading``."""
-    names = vars(events)
-    local = type("_Local", (threading.local,), {"_loop": None, "_set_called": False})
-    if policy := names.get("BaseDefaultEventLoopPolicy") or names.get("_BaseDefaultEventLoopPolicy"):
-        policy._Local = local
-        names["_event_loop_policy"] = None
-    else:  # Python 3.16 has no policies
-        names.update({name: local() for name, value in names.items() if _holds_event_loop(value)})
-
-
-def _holds_event_loop(value: object) -> bool:
-    return not isinstance(value, type) and hasattr(value, "_loop")
+    policy = vars(events)["_BaseDefaultEventLoopPolicy"]
+    policy._Local = type("_Local", (threading.local,), {"_loop": None})
+    vars(events)["_event_loop_policy"] = None
 
 
 def _join(handle: Any, timeout: float | None = None) -> None:
