@@ -19,7 +19,8 @@ def python_blocks(page):
     return [block.text for block in blocks(page) if block.kind == "python"]
 
 
-CRASH, COUNTER, REGISTER, CACHE, PAUSE, FENCING = python_blocks("docs/guides/term-project.md")
+# tests/repository/test_own_tests.py runs the second example, which is for the clone.
+CRASH, _, COUNTER, REGISTER, CACHE, PAUSE, FENCING = python_blocks("docs/guides/term-project.md")
 PAUSE_TEST = "test_a_paused_lock_holder_loses_no_deposit"
 
 

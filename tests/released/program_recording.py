@@ -29,7 +29,7 @@ _RUNS = {
     "scenarios": ["-m lab play stale_read.txt", "from_python.py"],
     "jobs": ["run_jobs.py"],
     "lecture": ["-m lab run --simulated -- functions.py"],
-    "term_project": [f"{_PYTEST} test_term_project.py", f"{_PYTEST} test_readme.py"],
+    "term_project": [f"{_PYTEST} test_term_project.py"],
     "copied_script": ["-m lab run --simulated -- demo_hard_quorum.py", f"{_PYTEST} test_hard_quorum.py"],
 }
 _RUN_JOBS = """\
@@ -70,6 +70,7 @@ def programs_of(code):
         return re.findall(r"```python\n(.*?)```", (code / page).read_text(encoding="utf-8"), re.S)
 
     module_page = (code / "docs/teaching/course-modules.md").read_text(encoding="utf-8")
+    term_project = "\n\n".join(listings("docs/guides/term-project.md")).replace("docs/examples/", "")
     gossip, from_python = listings("docs/guides/scenarios.md")
     return {
         "examples": copies("docs/examples/demo_*.py"),
@@ -84,11 +85,7 @@ def programs_of(code):
         "jobs": copies("app/jobs/wordcount.py")
         | {"letters.py": listings("docs/guides/mapreduce-jobs.md")[0], "run_jobs.py": _RUN_JOBS},
         "lecture": {"functions.py": listings("docs/guides/scripts-and-tours.md")[0]},
-        "term_project": copies("docs/examples/roles.py")
-        | {
-            "test_term_project.py": "\n\n".join(listings("docs/guides/term-project.md")),
-            "test_readme.py": listings("README.md")[-1].replace("docs/examples/", ""),
-        },
+        "term_project": copies("docs/examples/roles.py") | {"test_term_project.py": term_project},
         "copied_script": copies("demo_hard_quorum.py", "tests/scripts/test_hard_quorum.py"),
         "homework": _printed_by(code, _SOLUTIONS),
     }

@@ -1,4 +1,4 @@
-"""These tests check that a user's own tests, such as the README's crash test, run anywhere in a clone."""
+"""These tests check that a user's own tests, such as the guide's crash test, run anywhere in a clone."""
 
 import re
 import shlex
@@ -12,6 +12,8 @@ from app.project.folders import PACKAGES
 from tests.commands import ROOT, ended, surroundings
 from tests.conftest import nobody_listens
 from tests.docs.pages import blocks, commands, prose
+
+GUIDE = "docs/guides/term-project.md"
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +31,7 @@ def clone(tmp_path_factory):
 
 
 def run_crash_test(clone, file, command, **variables):
-    _, test = (block.text for block in blocks("README.md") if block.kind == "python")
+    test, _ = (block.text for block in blocks(GUIDE) if block.heading == "A test in the clone")
     (clone / file).parent.mkdir(exist_ok=True)
     (clone / file).write_text(test, encoding="utf-8")
     return run_pytest(clone, command, **variables)
@@ -43,9 +45,9 @@ def run_pytest(clone, command, **variables):
     return process.stdout + process.stderr
 
 
-def test_the_crash_test_passes_as_the_readme_describes_it(clone):
-    file = re.search(r"Save this test as\s+`(.+?)`", prose("README.md"))[1]
-    (command,) = [line for line in commands("README.md") if file in line]
+def test_the_crash_test_passes_as_the_guide_describes_it(clone):
+    file = re.search(r"Save this test as\s+`(.+?)`", prose(GUIDE))[1]
+    (command,) = [line for line in commands(GUIDE) if file in line]
     assert " 1 passed in " in run_crash_test(clone, file, command)
 
 
