@@ -2,17 +2,11 @@
 
 import os
 import runpy
-import signal
 import sys
 import traceback
-from collections.abc import Callable
-from functools import partial
 from pathlib import Path
-from types import FrameType, SimpleNamespace
+from types import SimpleNamespace
 from typing import Any, NoReturn
-
-import eventlet
-from eventlet import tpool
 
 from app.exit_statuses import IN_DOUBT, INTERRUPTED, USAGE
 from lab.pytest_plugin.own_modules import hide_project
@@ -20,7 +14,6 @@ from lab.simulated import clock
 from lab.simulated.__main__ import begin
 
 _LIMIT_S = 3600  # heartbeats go on for ever, so only a limit ends a script that hangs
-_SHUTDOWN_S = 60  # of simulated time
 
 
 def main(seed: str, script: str, *arguments: str) -> str | int | None:
@@ -46,35 +39,12 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
     sys.path.insert(0, str(Path(script).resolve().parent))
     hide_project()
     blocking.begin()
-    tpool.execute = partial(tpool.execute, _call_interruptibly)
     try:
         status = _run(script)
         join_threads()
     except KeyboardInterrupt:
         return INTERRUPTED
     return status
-
-
-def _call_interruptibly(function: Callable[..., Any], /, *arguments: Any, **options: Any) -> Any:
-    """Make a call of ``tpool.execute``, but let the other green threads act on Ctrl-C.
-
-    The simulation stands still while the call waits, as for input. A real thread would hold up nobody.
-    """
-    handler = signal.getsignal(signal.SIGINT)
-    if not callable(handler):
-        return function(*arguments, **options)
-
-    def handle_and_yield(number: int, frame: FrameType | None) -> None:
-        handler(number, frame)
-        if clock.is_in_worker_thread():
-            eventlet.sleep(_SHUTDOWN_S)
-
-    signal.signal(signal.SIGINT, handle_and_yield)
-    try:
-        return function(*arguments, **options)
-    finally:
-        if signal.getsignal(signal.SIGINT) is handle_and_yield:
-            signal.signal(signal.SIGINT, handler)
 
 
 def _run(script: str) -> str | int | None:

@@ -17,7 +17,6 @@ from types import SimpleNamespace
 
 import eventlet
 import pytest
-from eventlet import tpool
 from greenlet import GreenletExit
 from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 
@@ -143,13 +142,12 @@ def on_fsync(monkeypatch, tmp_path):
             actions.descriptors.discard(number_of(descriptor))
 
     replace_everywhere(monkeypatch, os.fsync, fsync)
-    replace_everywhere(monkeypatch, tpool.execute, lambda function, *args: function(*args))
     return actions
 
 
 def replace_everywhere(monkeypatch, function, replacement):
-    """Replace a ``function`` of os or tpool, also if the script has imported it with ``from``."""
-    for module in (os, tpool, script):
+    """Replace a ``function`` of os, also if the script has imported it with ``from``."""
+    for module in (os, script):
         for name in [name for name, value in vars(module).items() if value is function]:
             monkeypatch.setattr(module, name, replacement)
 

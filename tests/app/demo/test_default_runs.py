@@ -39,7 +39,7 @@ def test_every_act_fits_on_a_screen_and_has_no_colour_in_a_pipe(options, demo, d
 
 
 def test_the_docs_show_the_same_act_titles(demo, default_run):
-    outputs = [block for block in blocks("docs/guides/scripts-and-tours.md") if block.kind == "text"]
+    outputs = [block for block in blocks("docs/guides/tours.md") if block.kind == "text"]
     page = next(block for block in outputs if block.heading.lower().startswith(f"{demo}:"))
     played = default_run(demo).played
     shown = [act[0] for act in acts_in(page.text)]

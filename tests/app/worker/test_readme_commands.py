@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 CURL_LINES = [line for line in commands("docs/reference/http-api.md") if line.startswith("curl")]
 TOUR_LINES = [
     line
-    for line in commands("docs/guides/scripts-and-tours.md")
+    for line in commands("docs/guides/tours.md")
     if re.match("make tour .*--(participants|live|watch)", line)
 ]
 

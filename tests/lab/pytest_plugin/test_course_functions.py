@@ -70,14 +70,27 @@ def test_an_update_is_published_below_the_tests_root(has_client, servers, zookee
 @SIMULATED
 @pytest.mark.parametrize(
     "call",
-    [easy.master_push_update, partial(medium.master_synchronous_write, "x"), partial(hard.quorum_read, "x")],
+    [
+        easy.master_push_update,
+        partial(medium.master_synchronous_write, "x"),
+        partial(hard.quorum_write, "x", "x"),
+    ],
     ids=["easy", "medium", "hard"],
 )
-def test_a_cut_of_the_client_reaches_the_call(call, zookeeper):
+def test_a_call_meets_the_faults_of_its_client(call, zookeeper):
     client = zookeeper.client()
     zookeeper.cut(client)
-    with pytest.raises(hard.NO_REPLY):
+    with pytest.raises((*hard.NO_REPLY, eventlet.Timeout)), eventlet.Timeout(100):
         call(client=client)
+
+
+@SIMULATED
+def test_a_crashed_function_leaves_the_tests_session_alone(zookeeper):
+    hard.quorum_write("red", "x")
+    writer = zookeeper.start(hard.quorum_write, "blue", "x")
+    writer.crash(after_write="/lecture/objects")
+    writer.wait()
+    assert hard.quorum_read("x") in (b"red", b"blue")
 
 
 @SIMULATED

@@ -26,7 +26,6 @@ def write(zookeeper, tmp_path, monkeypatch):
                 on_folder(descriptor)
 
         monkeypatch.setattr(os, "fsync", fsync)
-        monkeypatch.setattr("eventlet.tpool.execute", lambda function, *arguments: function(*arguments))
         monkeypatch.setattr(script, "ACK_TIMEOUT_S", 30)
         script.Backup(zookeeper.client(), tmp_path / "backup")
         return script.Primary(zookeeper.client(), tmp_path / "primary").master_synchronous_write(b"order")

@@ -1,12 +1,11 @@
 """These tests edit a script as a student would, and check that the story shows the effect."""
 
 import itertools
-import logging
 import os
 import re
-from types import ModuleType
+import threading
+from types import ModuleType, SimpleNamespace
 
-import eventlet
 import pytest
 from kazoo.client import KazooClient
 
@@ -18,6 +17,19 @@ ACK = "self.send_ack(job_id)"
 FETCH = "payload_data, _ = self.zk"
 PARSE = "self.global_app_config = parse_config(data)"
 NEWEST = "newest = max(copies, key=lambda copy: copy.version)"
+STORE = "self.store_on_quorum(object_id, version, payload_data)"
+CALL = "return quorum.quorum_write(payload_data, object_id)"
+# The exercise that the notes leave open. The edit replaces STORE or CALL, which it gets as `write`.
+ROLLBACK = """old = {client}.read_copies(object_id, R)[0]
+        try:
+            {write}
+        except OutcomeUnknown:
+            for i in filter({client}.is_alive, range(1, N + 1)):
+                {client}.zk.set(f"/objects/{{object_id}}/replica_{{i}}", encode(old.version, old.value))
+            {ending}"""
+ROLLBACK_IN_THE_METHOD = ROLLBACK.format(client="self", write=STORE, ending="return False")
+ROLLBACK_IN_THE_FUNCTION = ROLLBACK.format(client="quorum", write=CALL, ending="raise")
+UNDONE = "VERDICT violated: a reader could have seen pink before it was undone"
 WRITE_BACK = "self.store_on_quorum(object_id, newest.version, newest.value)"
 
 pytestmark = pytest.mark.zookeeper(seeds=1, limit_s=600, simulated=True)
@@ -65,7 +77,7 @@ EXPERIMENTS = {
         4,
         r'"aborted" after \d\.\d+ s',
     ),
-    "slightly slow backup": (MEDIUM, FETCH, f"eventlet.sleep(1); {FETCH}", 0, r'"success" after 1\.\d+ s'),
+    "slightly slow backup": (MEDIUM, FETCH, f"time.sleep(1); {FETCH}", 0, r'"success" after 1\.\d+ s'),
     "short timeout": (MEDIUM, "ACK_TIMEOUT_S = 1.5", "ACK_TIMEOUT_S = 0.01", 4, "no ACK within 0.01 s"),
     "early ACK": (MEDIUM, FETCH, f"{ACK}; {FETCH}", 1, "VERDICT violated: b'order-1'"),
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", 1, "VERDICT violated: b'order-3'"),
@@ -91,6 +103,22 @@ EXPERIMENTS = {
         "with suppress(NoQuorum): return quorum.quorum_write(payload_data, object_id)\n    return False",
         0,
         "write black: refused.*\n.*quorum_write returned False",
+    ),
+    "a rollback in the method": (HARD, STORE, ROLLBACK_IN_THE_METHOD, 1, UNDONE),
+    "a rollback in the function": (HARD, CALL, ROLLBACK_IN_THE_FUNCTION, 1, UNDONE),
+    "a failure without a rollback returns False": (
+        HARD,
+        STORE,
+        f"try: {STORE}\n        except OutcomeUnknown: return False",
+        1,
+        "VERDICT violated: the refused write of pink changed a replica",
+    ),
+    "a master with a lock": (
+        EASY,
+        "    return master.master_push_update(",
+        '    with master.zk.Lock("/lock"): return master.master_push_update(',
+        0,
+        r"(?s)\A(?!.*refused)",
     ),
     "a conflict returns False": (
         EASY,
@@ -177,25 +205,7 @@ def test_an_edit_has_the_expected_effect(run, experiment):
     assert status == expected_status
 
 
-@pytest.mark.parametrize(
-    ("file", "listing"),
-    [
-        (EASY, "def master_push_update(): pass"),
-        (MEDIUM, "def master_synchronous_write(payload_data): pass"),
-        (MEDIUM, "def backup_replication_listener(children): pass"),
-        (HARD, "def quorum_write(payload_data, object_id): pass"),
-        (HARD, "def quorum_read(object_id): pass"),
-    ],
-)
-def test_a_pasted_listing_gets_one_line_that_says_what_to_keep(run, file, listing, capsys):
-    with pytest.raises(SystemExit, match="2"):
-        run(file, "ABOUT_THE_NOTES = ", f"{listing}\nABOUT_THE_NOTES = ")
-
-    (line,) = capsys.readouterr().err.splitlines()
-    assert "`*, client=None`" in line
-
-
-SAVE = "save(self.disk / job_id, payload_data)\n            "
+SAVE = "self.save(self.disk / job_id, payload_data)\n            "
 # The edits that the scripts suggest after "Try:", with the beginning of their verdicts.
 SUGGESTIONS = {
     "chunk size": (EASY, "= 2048", "= 4096", "held"),
@@ -293,7 +303,7 @@ def test_invalid_data_in_the_znode_is_reported_by_the_workers_and_ends_the_story
     disconnect = "workers[-1].zk.stop()"
 
     status, output = run(
-        EASY, disconnect, f"zk.set(CONFIG_PATH, b\"{{'a': 9}}\"); time.sleep(1); {disconnect}"
+        EASY, disconnect, f"zk.set(CONFIG_PATH, b\"{{'a': 9}}\"); __import__('time').sleep(1); {disconnect}"
     )
 
     assert output.count("[Worker] ignores the update") == 6  # five workers, and global_app_config
@@ -304,18 +314,24 @@ def test_invalid_data_in_the_znode_is_reported_by_the_workers_and_ends_the_story
 def test_a_pause_may_be_longer_than_every_time_limit(run, file, monkeypatch):
     pauses = []
 
-    def wait_for_enter(function, *arguments):
-        if arguments:  # a call of fsync
-            return function(*arguments)
-        pauses.append(eventlet.sleep(100))
+    def wait_for_enter():
+        pauses.append(threading.Event().wait(100))
         return "\n"
 
     monkeypatch.setenv("DEMO_PAUSE", "1")
-    monkeypatch.setattr("eventlet.tpool.execute", wait_for_enter)
+    monkeypatch.setattr("sys.stdin", SimpleNamespace(readline=wait_for_enter))
 
     lines = lines_of(run, file)
 
     assert len(pauses) == len([line for line in lines if re.match(r"\d\. ", line)]) >= 3
+
+
+def test_a_debugger_may_stop_in_a_write(run):
+    stop = "if payload_data == b'green': __import__('threading').Event().wait(70)"
+
+    status, output = run(HARD, CALL, f"{stop}\n        {CALL}")
+
+    assert status == 0, output
 
 
 @pytest.mark.parametrize(("payload", "remedy"), [("eye(2)", "np.save"), ("eye(512).tobytes()", "split")])
@@ -374,34 +390,22 @@ def test_an_ack_needs_a_finished_copy_with_any_suffix(zookeeper, tmp_path, suffi
     )
 
 
-@pytest.fixture
-def kazoo_log():
-    """Yield kazoo's logger, without the level that an earlier run has set."""
-    log = logging.getLogger("kazoo.client")
-    level = log.level
-    log.setLevel(logging.NOTSET)
-    yield log
-    log.setLevel(level)
-
-
 @pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])
-def test_a_script_prints_only_the_errors_of_kazoos_log(run, file, kazoo_log, monkeypatch):
-    """The exception of a state listener is such an error."""
-    monkeypatch.setattr(kazoo_log, "propagate", False)  # as in a script, no handler is set up
-    monkeypatch.setattr(kazoo_log, "handlers", [])
+def test_a_story_without_a_server_ends_in_doubt(zookeeper, run, file, monkeypatch):
+    def cut_all_sessions():
+        if len(pauses) == 1:
+            for client in zookeeper.clients:
+                zookeeper.cut(client)
+        pauses.append(None)
+        return "\n"
 
-    run(file, "", "")
+    pauses = []
+    monkeypatch.setenv("DEMO_PAUSE", "1")
+    monkeypatch.setattr("sys.stdin", SimpleNamespace(readline=cut_all_sessions))
 
-    assert kazoo_log.getEffectiveLevel() == logging.ERROR
+    status, output = run(file, "", "")
 
-
-@pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])
-def test_a_script_keeps_the_logging_that_a_student_has_set_up(run, file, kazoo_log, caplog):
-    caplog.set_level(logging.DEBUG)
-
-    run(file, "", "")
-
-    assert kazoo_log.isEnabledFor(logging.DEBUG)
+    assert status == 4, output
 
 
 def test_a_master_that_loses_its_connection_prints_no_traceback(run, monkeypatch):

@@ -6,6 +6,12 @@ import shutil
 import pytest
 
 from tests.commands import ROOT, python, surroundings
+from tests.repository.shipped_scripts.test_experiments import (
+    CALL,
+    ROLLBACK_IN_THE_FUNCTION,
+    ROLLBACK_IN_THE_METHOD,
+    STORE,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -30,8 +36,8 @@ WRONG_EDITS = {
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", "late", "must be on neither disk"),
     "any event is an ACK": (
         MEDIUM,
-        "while not zk.retry",
-        "if not zk.retry",
+        "while not reply_by",
+        "if not reply_by",
         "no_ack",
         "without the backup's",
     ),
@@ -51,8 +57,8 @@ WRONG_EDITS = {
     ),
     "a lost request counts": (
         MEDIUM,
-        "zk.retry(zk.create, path, data, makepath=True)",
-        "with suppress(ConnectionLoss): zk.create(path, data, makepath=True)",
+        "with suppress(NodeExistsError):",
+        "with suppress(ConnectionLoss): zk.create(path, data, makepath=True)\n    if False:",
         "request",
         "must be repeated",
     ),
@@ -65,9 +71,23 @@ WRONG_EDITS = {
     ),
     "unconditional store": (HARD, ", version=copy.znode_version", "", "newest", "must keep the newest"),
     "no request to the leader": (HARD, COMMIT, EXISTS, "catch_up", "A lagging server gave"),
+    "a rollback in the method": (
+        HARD,
+        STORE,
+        ROLLBACK_IN_THE_METHOD,
+        "rolled_back",
+        "Once a read has returned",
+    ),
+    "a rollback in the function": (
+        HARD,
+        CALL,
+        ROLLBACK_IN_THE_FUNCTION,
+        "rolled_back",
+        "Once a read has returned",
+    ),
     "endless retry": (
         HARD,
-        "self.store_on_quorum(object_id, version, payload_data)",
+        STORE,
         """while True:
             with suppress(OutcomeUnknown): self.store_on_quorum(object_id, version, payload_data); break""",
         "no_acknowledgement",
@@ -96,6 +116,16 @@ def test_the_report_of_a_wrong_edit_names_the_broken_guarantee(edit, tmp_path):
     assert (process.returncode, guarantee in process.stdout) == (1, True), process.stdout
 
 
+def test_a_refused_write_may_return_false_as_in_the_notes(tmp_path):
+    first_phase = "copies = self.read_copies(object_id, max(R, W))"
+    edit = f"try: {first_phase}\n        except NoQuorum: return False"
+    selection = ("-k", "without_a_quorum or exactly or as_dead or linearizable", "--zookeeper-seed=1")
+
+    process = run_edited(HARD, first_phase, edit, tmp_path, *selection)
+
+    assert process.returncode == 0, process.stdout
+
+
 def test_the_script_may_use_the_fields_of_a_version(tmp_path):
     with_fields = "encode(Version(version.counter, version[1]), value)"
 
@@ -106,7 +136,7 @@ def test_the_script_may_use_the_fields_of_a_version(tmp_path):
 
 @pytest.mark.parametrize("request_to_the_leader", ['self.zk.sync("/")', "with transaction: pass"])
 def test_a_read_may_reach_the_leader_in_another_way(request_to_the_leader, tmp_path):
-    edit = f"{request_to_the_leader}\n            {EXISTS}"
+    edit = f"{request_to_the_leader}\n        {EXISTS}"
 
     process = run_edited(HARD, COMMIT, edit, tmp_path, "-k", "catch_up")
 

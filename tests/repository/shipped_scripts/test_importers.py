@@ -1,11 +1,13 @@
 """These tests use and extend the scripts' classes, as a student's own program does."""
 
+import threading
 from contextlib import suppress
 from functools import partial
 
 import eventlet
 import pytest
 from kazoo.exceptions import ConnectionLoss, NodeExistsError
+from kazoo.handlers.eventlet import SequentialEventletHandler
 
 import demo_easy_eventual as easy
 import demo_hard_quorum as hard
@@ -60,7 +62,7 @@ def test_a_client_without_a_connection_blames_no_replica(zookeeper, silent_s):
     client = story(zookeeper).client
     zookeeper.cut(client.zk)
     eventlet.sleep(silent_s)
-    with pytest.raises(hard.NoQuorum, match=r"^the client has lost its connection or its session"):
+    with pytest.raises(hard.NoQuorum, match=r"responded: the client has lost its connection or its session"):
         client.quorum_read(hard.OBJECT_ID)
 
 
@@ -92,7 +94,7 @@ def test_a_slow_replica_gets_every_write(zookeeper):
     for name in names:
         client.create_object(name)
         client.quorum_write(b"red", name)
-    client.requests.waitall()
+    eventlet.sleep(100)
     assert {client.get_copy(name, 5).value for name in names} == {b"red"}
 
 
@@ -134,21 +136,46 @@ def test_the_pauses_between_attempts_to_reconnect_stay_short(zookeeper, script):
     assert max(pauses) < 3
 
 
-def test_many_clients_on_one_session_stay_below_kazoos_limit(zookeeper):
-    zk = story(zookeeper).client.zk
-    send, waiting, counts = zk._call, [], []
+def test_a_session_lasts_while_the_program_waits_for_input(zookeeper):
+    with easy.connect() as zk:
+        zk.create("/mine", ephemeral=True)
 
-    def count_and_send(request, reply):
-        waiting[:] = [*(earlier for earlier in waiting if not earlier.ready()), reply]
-        counts.append(len(waiting))
-        return send(request, reply)
+        threading.Event().wait(60)  # like input(), this gives no green thread a turn
 
-    zk._call = count_and_send
-    zookeeper.slow(zk, 0.05)
+        assert zk.exists("/mine")
 
-    zookeeper.run(*(partial(hard.QuorumClient(zk).quorum_read, hard.OBJECT_ID) for _ in range(60)))
 
-    assert max(counts) < 280
+def test_a_worker_converges_while_its_program_waits_for_input(zookeeper):
+    def at_the_prompt():
+        with easy.connect() as zk:
+            worker = easy.Worker(zk)
+            threading.Event().wait(5)
+            easy.say(str(worker.global_app_config))
+
+    prompt = zookeeper.start(at_the_prompt)
+    eventlet.sleep(2)
+    easy.Master(zookeeper.client()).master_push_update({"chunk_size": 7})
+    prompt.wait()
+
+    assert prompt.output == "{'chunk_size': 7}\n"
+
+
+def test_a_session_of_connect_never_gives_up(zookeeper):
+    with easy.connect() as zk:
+        zookeeper.cut(zk)
+        eventlet.sleep(easy.STEP_TIMEOUT_S + 30)
+        zookeeper.heal(zk)
+
+        assert zk.exists("/")
+
+
+def test_a_slow_disk_does_not_stop_a_client_with_the_eventlet_handler(zookeeper, tmp_path):
+    medium.Backup(zookeeper.client(handler=SequentialEventletHandler()), tmp_path / "backup")
+    primary = medium.Primary(zookeeper.client(handler=SequentialEventletHandler()), tmp_path / "primary")
+
+    answers = zookeeper.run(*[partial(primary.master_synchronous_write, b"order")] * 30)
+
+    assert {answer["status"] for answer in answers} == {"success"}
 
 
 def test_a_quorum_that_is_larger_than_n_gets_a_reason(zookeeper, monkeypatch):

@@ -63,15 +63,15 @@ def test_calls_work_in_threads_and_forks_of_a_program_that_has_made_calls(run, p
 
 
 @pytest.mark.slow
-def test_a_client_with_kazoos_default_handler_lends_its_servers_and_its_login(run, place):
+def test_a_call_uses_the_session_and_the_login_of_its_client(run, place):
     program = f"""{IMPORTS}
 from kazoo.client import KazooClient
 from kazoo.security import ACL, Id, Permissions
 acl = [ACL(Permissions.ALL, Id("auth", ""))]
 acl.append(ACL(Permissions.READ | Permissions.DELETE, Id("world", "anyone")))  # for the clean-up
-zk = KazooClient(os.environ["ZK_HOSTS"] + "own", auth_data=[("digest", "ada:x")], default_acl=acl)
-use("a", client=zk)
+zk = KazooClient(os.environ["ZK_HOSTS"].split("/course")[0], auth_data=[("digest", "ada:x")], default_acl=acl)
 zk.start()
+use("a", client=zk)
 zk.DataWatch("/config/mapreduce_params", watch_global_config)
 print(global_app_config, sorted(each.id.scheme for each in zk.get_acls("/lecture/objects/a")[0]))
 """
@@ -81,22 +81,41 @@ print(global_app_config, sorted(each.id.scheme for each in zk.get_acls("/lecture
     assert process.stdout.endswith("{'chunk_size': 2048} ['digest', 'world']\n"), process.stderr
 
 
-# This program presses Ctrl-C while kazoo's own green thread runs.
+# This program presses Ctrl-C while each call waits for a reply.
 CTRL_C = """
 import signal, sys
 
 def press(frame, event, _):
-    if event == "call" and frame.f_code.co_name == "_read_response":
+    if event == "call" and frame.f_code.co_qualname == "AsyncResult.get":
         sys.setprofile(None)
         signal.raise_signal(signal.SIGINT)
 
+signal.signal(signal.SIGINT, signal.default_int_handler)
+use("a")
 for call in CALLS:
     sys.setprofile(press)
     try:
         call()
     except KeyboardInterrupt:
         print("interrupted")
-print(use("b"), signal.getsignal(signal.SIGINT) is signal.default_int_handler)
+print(use("b"))
+"""
+GLOBAL_STATE = """
+import logging, signal, time
+
+def state():
+    return time.sleep, signal.getsignal(signal.SIGINT), logging.getLogger("kazoo.client").level
+
+before = state()
+use("a")
+print(state() == before)
+"""
+GREEN_THREADS = f"""
+import eventlet
+eventlet.monkey_patch()
+{IMPORTS}
+import demo_hard_quorum
+print(list(eventlet.GreenPool().imap(use, "abc")), demo_hard_quorum.lasting_session().handler.name)
 """
 NEW_THREADS = """
 import threading
@@ -131,8 +150,8 @@ from kazoo.client import KazooClient
 import demo_medium_primary_backup as script
 
 is_saving = threading.Event()
-save = script.save
-script.save = lambda *arguments: (is_saving.set(), script.eventlet.sleep(0.3), save(*arguments))
+save = script.Backup.save
+script.Backup.save = lambda *arguments: (is_saving.set(), save(*arguments))
 zk = KazooClient(script.ZK_HOSTS.split("/course")[0])
 zk.start()
 zk.ensure_path("/course/group/lecture/jobs")
@@ -149,10 +168,23 @@ def test_a_program_can_exit_while_its_listener_works(run):
 
 
 def test_ctrl_c_interrupts_the_caller_and_the_next_call_works(run):
-    process = run("-c", f"import signal; signal.signal(2, signal.default_int_handler){IMPORTS}{CTRL_C}")
+    process = run("-c", IMPORTS + CTRL_C)
 
     assert (process.stdout.count("interrupted\n"), process.stderr) == (3, "")
-    assert process.stdout.endswith("bsuccess True\n")
+    assert process.stdout.endswith("bsuccess\n")
+
+
+def test_a_call_changes_nothing_global(run):
+    process = run("-c", IMPORTS + GLOBAL_STATE)
+
+    assert process.stdout.endswith("True\n"), process.stderr
+
+
+def test_calls_work_in_green_threads_after_a_monkey_patch(run):
+    process = run("-c", GREEN_THREADS)
+
+    expected = "['asuccess', 'bsuccess', 'csuccess'] sequential_eventlet_handler\n"
+    assert process.stdout.endswith(expected), process.stderr
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no /dev/fd")
@@ -164,7 +196,7 @@ def test_a_call_from_a_new_thread_leaks_no_file(run):
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux can fork safely")
 @pytest.mark.parametrize("program", [IMPORTS + PLAIN_FORK, IMPORT_IN_A_THREAD], ids=["fork", "threads"])
-def test_a_write_does_not_wait_for_the_event_loop_of_another_process_or_thread(run, program):
+def test_calls_work_after_a_plain_fork_and_after_an_import_in_a_thread(run, program):
     process = run("-W", "ignore::DeprecationWarning", "-c", program)
 
     assert (process.stdout.splitlines()[-1], process.stderr) == ("bsuccess", "")

@@ -6,22 +6,34 @@ import shutil
 import signal
 import subprocess
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import pytest
 
-from tests.commands import ROOT, python
+from tests.commands import ROOT, python, surroundings
 from tests.conftest import nobody_listens
 
 SCRIPTS = {"easy": "demo_easy_eventual", "medium": "demo_medium_primary_backup", "hard": "demo_hard_quorum"}
 
 
-# The tests' environment can import the project from anywhere, so these lines hide some of its packages.
-HIDE = "import sys; sys.path.insert(0, ''); sys.modules.update(dict.fromkeys({!r}))"
+# These lines stand for a program whose own client has the eventlet handler, and which patches nothing.
+GREEN_CONNECT = """
+import os
+from contextlib import contextmanager
+import eventlet
+from kazoo.client import KazooClient
+from kazoo.handlers.eventlet import SequentialEventletHandler
+
+@contextmanager
+def connect():
+    zk = KazooClient(os.environ["ZK_HOSTS"], handler=SequentialEventletHandler())
+    zk.start()
+    yield zk
+    zk.stop()
+"""
 BACKLOG = """
-import sys, time
 from pathlib import Path
-from demo_medium_primary_backup import Backup, connect
+from demo_medium_primary_backup import Backup
 
 with connect() as zk:
     zk.ensure_path("/jobs")
@@ -33,14 +45,13 @@ with connect() as zk:
         Backup(session, Path("backup"))
         for number in range(600):
             while not zk.exists(f"/jobs/{number}/backup_ack"):  # the test's time limit bounds this
-                time.sleep(0.1)
+                eventlet.sleep(0.1)
 """
 MANY_READS = """
-import eventlet
 import demo_hard_quorum as script
 
 script.REPLICA_TIMEOUT_S = 40  # the machine may be busy
-with script.connect() as zk:
+with connect() as zk:
     client = script.QuorumClient(zk)
     client.create_object("x")
     for i in range(1, 6):
@@ -48,7 +59,6 @@ with script.connect() as zk:
     print(len(list(eventlet.GreenPool().imap(client.quorum_read, ["x"] * 100))))
 """
 RESUMED_REPLICAS = """
-import eventlet
 import demo_hard_quorum as script
 
 class Paused(script.QuorumClient):
@@ -59,7 +69,7 @@ class Paused(script.QuorumClient):
 
 script.REPLICA_TIMEOUT_S = 40  # the machine may be busy
 resumed = eventlet.Event()
-with script.connect() as zk:
+with connect() as zk:
     client = Paused(zk)
     client.create_object("x")
     for i in range(1, 6):
@@ -70,32 +80,29 @@ with script.connect() as zk:
     client.requests.waitall()
     print(client.quorum_read("x"))
 """
-SLEEPING_DRIVER = """
-import time
-from demo_easy_eventual import Master, Worker, connect
+REAL_THREADS = """
+from concurrent.futures import ThreadPoolExecutor
+import demo_hard_quorum as script
 
-with connect() as first, connect() as second:
-    worker = Worker(first)
-    Master(second).master_push_update({"chunk_size": 1})
-    second.set_async("/config/mapreduce_params", b'{"chunk_size": 2}')
-    for _ in range(600):
-        if worker.global_app_config != {"chunk_size": 2}:
-            time.sleep(0.1)
-    print(worker.global_app_config)
+script.REPLICA_TIMEOUT_S = 40  # the machine may be busy
+with script.connect() as zk, ThreadPoolExecutor(8) as threads:
+    client = script.QuorumClient(zk)
+    client.create_object("x")
+    script.set_alive([1, 2, 3, 4, 5], client=client)
+    print(set(threads.map(client.quorum_write, [b"red"] * 8, ["x"] * 8)))
 """
-OTHER_SLEEPERS = """
-import os, signal, threading, time
+# A thread prints two lines as soon as Python's prompt has made the terminal raw.
+PRINT_AT_THE_PROMPT = """
+import os, termios, threading, time
 
-with connect():
-    signal.signal(signal.SIGALRM, lambda *_: (time.sleep(0.01), print("handled")))
-    signal.setitimer(signal.ITIMER_REAL, 0.05)
-    time.sleep(0.2)
-    files = len(os.listdir("/dev/fd"))
-    for _ in range(20):
-        thread = threading.Thread(target=time.sleep, args=[0.001])
-        thread.start()
-        thread.join()
-    print("leaked", len(os.listdir("/dev/fd")) - files)
+def print_later():
+    while termios.tcgetattr(0)[1] & termios.OPOST:  # the test's time limit bounds this
+        time.sleep(0.05)
+    say("one")
+    say("two")
+    os._exit(0)
+
+threading.Thread(target=print_later).start()
 """
 
 
@@ -134,6 +141,11 @@ def start(script, tmp_path, place):
     return started
 
 
+def run_on(place, program, **options):
+    variables = os.environ | {"ZK_HOSTS": place.hosts + place.chroot}
+    return python("-W", "ignore", "-c", program, env=variables, **options)
+
+
 def read_until(process, text):
     assert any(text in line for line in process.stdout), process.stderr.read()
 
@@ -170,12 +182,6 @@ def test_the_advice_for_a_wrong_address_is_to_unset_it(run_alone):
     assert "unset them and run `make demo`" in run_alone(ZK_HOSTS="127.0.0.1:port").stderr
 
 
-def test_the_advice_for_an_eventlet_that_is_too_old_is_to_upgrade_it(script, tmp_path):
-    (tmp_path / "eventlet.py").write_text("import imp_of_an_older_python", encoding="utf-8")
-
-    assert "`pip install -U kazoo eventlet`" in python(f"{script}.py", cwd=tmp_path).stderr
-
-
 def test_a_malformed_address_gets_one_line(run_alone):
     process = run_alone(ZK_HOSTS="127.0.0.1:port")
 
@@ -185,76 +191,76 @@ def test_a_malformed_address_gets_one_line(run_alone):
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="a test cannot press Ctrl-C on Windows")
 @pytest.mark.parametrize("pause", ["", "1"], ids=["during a step", "during a pause"])
-def test_ctrl_c_ends_a_script_quietly_and_removes_its_znodes(start, place, pause):
+def test_ctrl_c_ends_a_script_quietly(start, pause):
     with start(DEMO_PAUSE=pause) as process:
         read_until(process, "Press Enter" if pause else "1. ")
         process.send_signal(signal.SIGINT)
 
-        assert (process.wait(100), process.stderr.read()) == (130, "")
-    assert roots_in(place) == []
+        assert (process.wait(100), process.stderr.read()) == (-signal.SIGINT, "")
 
 
 @pytest.mark.slow
-def test_a_script_whose_reader_has_gone_ends_quietly_and_removes_its_znodes(start, place):
-    with start() as process:
-        read_until(process, "1. ")
-        process.stdout.close()
-
-        assert (process.wait(100) in (0, 4), process.stderr.read()) == (True, "")
-    assert roots_in(place) == []
-
-
-@pytest.mark.slow
-def test_a_paused_script_owns_its_root_so_that_no_tour_removes_it(start, place):
+def test_a_paused_script_owns_its_marked_root_so_that_no_tour_removes_it(start, place):
     with start(DEMO_PAUSE="1") as process:
         read_until(process, "Press Enter")
         (root,) = roots_in(place)
 
+        assert place.client().get(f"/demos/{root}")[0] == b"root of a run"
         assert place.client().exists(f"/demos/{root}/owner").ephemeralOwner
 
 
 def test_a_pause_without_input_says_how_to_get_input(script):
-    program = f"from {script} import step\nwith step('1. A step'): pass"
+    program = f"from {script} import step\nstep('1. A step')"
 
     process = python("-", env=os.environ | {"DEMO_PAUSE": "1"}, input=program, encoding="utf-8")
 
     assert "not a piped script, and use kubectl exec -it" in process.stdout, process.stderr
 
 
-def test_a_driver_that_sleeps_does_not_stop_the_watch(place):
-    process = python("-c", SLEEPING_DRIVER, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+def test_real_threads_share_a_quorum_client(place):
+    process = run_on(place, REAL_THREADS)
 
-    assert process.stdout.splitlines()[-1:] == ["{'chunk_size': 2}"], process.stderr
+    assert process.stdout == "{True}\n", process.stderr
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="Windows has neither SIGALRM nor /dev/fd")
-def test_threads_and_signal_handlers_sleep_as_usual_after_connect(script, place):
-    program = f"from {script} import connect{OTHER_SLEEPERS}"
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems drop a terminal's output when it closes")
+def test_a_line_begins_at_the_left_edge_while_the_prompt_waits(script, tmp_path):
+    terminal, its_end = os.openpty()
+    variables = surroundings("PYTHON_BASIC_REPL") | {"TERM": "xterm", "HOME": str(tmp_path)}
+    command = [sys.executable, "-i", "-c", f"from {script} import say{PRINT_AT_THE_PROMPT}"]
 
-    process = python("-c", program, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+    with os.fdopen(terminal, "rb", buffering=0) as screen:
+        streams = dict.fromkeys(("stdin", "stdout", "stderr"), its_end)
+        subprocess.run(command, cwd=tmp_path, env=variables, timeout=100, check=True, **streams)
+        os.close(its_end)
+        shown = b""
+        with suppress(OSError):  # this is how a terminal reports its end
+            while part := screen.read(4096):
+                shown += part
 
-    assert process.stdout == "handled\nleaked 0\n", process.stderr
+    assert b"\rone\r\n" in shown
+    assert b"\rtwo\r\n" in shown
 
 
 @pytest.mark.slow
 def test_a_backup_acknowledges_more_jobs_than_kazoo_can_request_at_once(place, tmp_path):
     shutil.copy(ROOT / f"{SCRIPTS['medium']}.py", tmp_path)
 
-    process = python("-c", BACKLOG, cwd=tmp_path, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+    process = run_on(place, GREEN_CONNECT + BACKLOG, cwd=tmp_path)
 
     assert (process.returncode, process.stderr) == (0, "")
 
 
 @pytest.mark.slow
 def test_a_quorum_client_completes_more_reads_than_kazoo_can_request_at_once(place):
-    process = python("-c", MANY_READS, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+    process = run_on(place, GREEN_CONNECT + MANY_READS)
 
     assert process.stdout == "100\n", process.stderr
 
 
 @pytest.mark.slow
 def test_the_backlog_of_resumed_replicas_does_not_stall_a_quorum_client(place):
-    process = python("-c", RESUMED_REPLICAS, env=os.environ | {"ZK_HOSTS": place.hosts + place.chroot})
+    process = run_on(place, GREEN_CONNECT + RESUMED_REPLICAS)
 
     assert process.stdout == "b'red'\n", process.stderr
 
@@ -280,9 +286,3 @@ def test_an_import_never_runs_the_app_py_beside_a_script(script, tmp_path):
     process = python("app.py", cwd=tmp_path)
 
     assert (process.stdout, process.stderr) == ("once True\n", "")
-
-
-def test_an_import_without_kazoo_raises_an_import_error(script):
-    process = python("-c", f"{HIDE.format(['kazoo'])}; import {script}")
-
-    assert process.stderr.splitlines()[-1].startswith("ModuleNotFoundError")

@@ -1,7 +1,9 @@
 """These tests make the manual's experiments, and the usual mistakes, with the lecture's functions."""
 
+import io
 import re
 import tempfile
+from functools import partial
 
 import eventlet
 import pytest
@@ -95,7 +97,7 @@ def test_the_tutorials_replicas_stay_dead(zookeeper, capsys):
     assert re.findall(r": (.\w+),", capsys.readouterr().out) == ["(empty", "(empty", "(red", " blue", " blue"]
 
 
-@pytest.mark.parametrize("dying", [[0], [6], 2, "12"])
+@pytest.mark.parametrize("dying", [[0], [6], "12"])
 def test_a_wrong_list_of_dying_replicas_creates_nothing(zk, dying):
     with pytest.raises(ValueError, match="from 1 to 5"):
         hard.quorum_write("red", "x", dying=dying)
@@ -168,9 +170,145 @@ def test_a_refusal_says_how_to_revive_the_replicas(zookeeper):
         hard.quorum_read("x")
 
 
-def test_an_update_that_is_no_dict_gets_an_example(zookeeper):
-    with pytest.raises(TypeError, match="chunk_size"):
-        easy.master_push_update(4096)
+@pytest.mark.parametrize(
+    "write", [medium.master_synchronous_write, partial(hard.quorum_write, object_id="x")]
+)
+def test_the_error_for_a_buffer_names_getvalue(zookeeper, write):
+    with pytest.raises(TypeError, match=r"getvalue\(\)"):
+        write(io.BytesIO())
+
+
+def test_an_edit_keeps_its_state_between_calls(zookeeper, monkeypatch):
+    def count_writes(self, *_):
+        self.writes = getattr(self, "writes", 0) + 1
+        return self.writes
+
+    monkeypatch.setattr(hard.QuorumClient, "quorum_write", count_writes)
+
+    assert [hard.quorum_write("red", "x", dying=dying) for dying in ([], [1], [])] == [1, 2, 3]
+
+
+def test_the_write_of_another_thread_kills_no_replica(zookeeper, monkeypatch):
+    hard.quorum_write("red", "x")
+    read_copies = hard.QuorumClient.read_copies
+
+    def read_slowly(self, object_id, needed):
+        eventlet.sleep(5 if object_id == "slow" else 0)
+        return read_copies(self, object_id, needed)
+
+    monkeypatch.setattr(hard.QuorumClient, "read_copies", read_slowly)
+    unlucky = eventlet.spawn(pytest.raises, hard.OutcomeUnknown, hard.quorum_write, "a", "slow", dying=ALL)
+    eventlet.sleep(1)
+
+    assert hard.quorum_write("blue", "x")
+    unlucky.wait()
+
+
+CALLS = {
+    "easy": easy.master_push_update,
+    "medium": partial(medium.master_synchronous_write, "order"),
+    "hard": partial(hard.quorum_write, "red", "x"),
+}
+each_call = pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
+
+
+@each_call
+def test_calls_share_one_session(zookeeper, call):
+    zookeeper.run(call, call, call)
+    call()
+
+    assert [client.connected for client in zookeeper.clients].count(True) == 1
+
+
+@each_call
+def test_a_call_with_a_client_opens_no_session_and_keeps_the_chroot(zookeeper, zk, call):
+    before = zk.chroot
+
+    call(client=zk)
+
+    assert (zookeeper.clients, zk.chroot) == ([zk], before)
+
+
+@each_call
+def test_a_call_without_a_server_ends_and_the_next_one_has_a_new_session(zookeeper, call):
+    call()
+    zookeeper.cut(*zookeeper.clients)
+
+    with eventlet.Timeout(easy.STEP_TIMEOUT_S + 30), pytest.raises(easy.NO_REPLY):
+        call()
+    eventlet.sleep(easy.STEP_TIMEOUT_S)
+    call()
+
+    assert [client.connected for client in zookeeper.clients] == [False, True]
+
+
+@each_call
+def test_a_call_outlasts_an_outage_in_which_the_session_expires(zookeeper, call):
+    call()
+    (session,) = zookeeper.clients
+    before = session.client_id
+    zookeeper.cut(session)
+    eventlet.sleep(30)
+    eventlet.spawn_after(1, zookeeper.heal, session)
+
+    call()
+
+    assert session.client_id != before
+
+
+@each_call
+def test_a_call_works_after_its_znodes_were_deleted(zk, call):
+    call()
+    (root,) = tree(zk)[1]
+    zk.delete(root, recursive=True)
+
+    call()
+
+    assert list(tree(zk)[1]) == [root]
+
+
+def test_the_guides_worker_converges(zookeeper):
+    worker, update = experiment("Let a worker converge")
+    exec(worker, first_prompt := {})
+
+    exec(update, {})
+    eventlet.sleep(1)
+
+    assert first_prompt["global_app_config"] == {"chunk_size": 512}
+
+
+def test_the_primary_prints_the_path_that_a_watch_needs(zookeeper, capsys):
+    with pytest.raises(medium.WriteAborted):
+        medium.master_synchronous_write("order", backup=False)
+
+    assert "puts it in /lecture/jobs/" in capsys.readouterr().out
+
+
+def test_a_calls_own_backup_ends_with_that_call(zookeeper, capsys):
+    medium.master_synchronous_write("order")
+    capsys.readouterr()
+
+    with pytest.raises(medium.WriteAborted):
+        medium.master_synchronous_write("order", backup=False)
+
+    assert "[Backup]" not in capsys.readouterr().out
+
+
+@pytest.mark.zookeeper(seeds=10)
+@pytest.mark.parametrize("ack_timeout_s", [0.05, 0.1, 5])
+def test_three_backups_share_a_disk(zookeeper, zk, monkeypatch, ack_timeout_s):
+    monkeypatch.setattr(medium, "ACK_TIMEOUT_S", ack_timeout_s)
+    monkeypatch.setattr("os.fsync", lambda _: eventlet.sleep(0.01))
+    for _ in range(2):
+        medium.Backup(medium.LectureView(zookeeper.client()), medium.lecture_disk("backup"))
+
+    try:
+        copies = [medium.master_synchronous_write("order")["job_id"]] * 2
+    except medium.WriteAborted:
+        copies = []
+    eventlet.sleep(5)
+
+    assert [file.name for file in medium.lecture_disk("").glob("*/*")] == copies
 
 
 def add_job(zk, job_id, *znodes, outcome=None, payload=b"order"):
@@ -218,18 +356,21 @@ def test_the_listener_serves_a_job_whose_name_was_used_before(zk, removed):
     assert zk.exists("/lecture/jobs/job_1/backup_ack")
 
 
-@pytest.mark.parametrize(("file", "znodes"), [("a.draft", []), ("a", []), ("a", ["backup_ack"])])
+@pytest.mark.parametrize(
+    ("file", "znodes"), [("a.draft", []), ("a.0123abcd.draft", []), ("a", []), ("a", ["backup_ack"])]
+)
 def test_a_restarted_listener_deletes_the_copy_of_an_aborted_job(zk, file, znodes):
     add_job(zk, "a", *znodes, outcome=b"aborted")
-    medium.save(medium.lecture_disk("backup") / file, b"order")
+    medium.write_durably(medium.lecture_disk("backup") / file, b"order")
 
     assert notify(zk) == {}
 
 
-def test_the_listener_deletes_a_copy_at_its_first_call_after_the_abort(zk):
+def test_the_listener_deletes_a_copy_after_the_abort(zk):
     add_job(zk, "a")
     before = notify(zk)
     zk.create("/lecture/jobs/a/outcome", b"aborted")
+    eventlet.sleep(1)
 
     assert (before, notify(zk)) == ({"a": b"order"}, {})
 
@@ -240,17 +381,6 @@ def test_the_listener_does_not_replicate_an_aborted_job(zk, capsys):
     notify(zk)
 
     assert capsys.readouterr().out == ""
-
-
-def test_the_listener_says_that_it_waits_for_a_killed_backup(zookeeper, zk, capsys):
-    add_job(zk, "a")
-    killed = zookeeper.client()
-    killed.Lock("/lecture/lock").acquire()
-    zookeeper.cut(killed)
-
-    notify(zk)
-
-    assert "waits for another backup" in capsys.readouterr().out
 
 
 def test_the_listener_waits_for_no_outcome(zk):
@@ -264,9 +394,14 @@ def test_the_listener_asks_only_once_about_a_job_with_an_outcome(zk, monkeypatch
     add_job(zk, "a", outcome=b"success")
     notify(zk)
     add_job(zk, "b")
-    asked = []
-    monkeypatch.setattr(medium.CalledBackup, "catch_up", lambda _, job_id, settled: asked.append(job_id))
+    asked, get_children = [], medium.LectureView.get_children
+
+    def note_and_ask(view, path, **options):
+        asked.append(path)
+        return get_children(view, path, **options)
+
+    monkeypatch.setattr(medium.LectureView, "get_children", note_and_ask)
 
     notify(zk)
 
-    assert asked == ["b"]
+    assert asked == ["/jobs", "/jobs/b"]

@@ -11,7 +11,7 @@ from tests.commands import ROOT, python, surroundings
 # The line before which a script is broken, the inserted line, and a call that then prints "broken".
 EDITS = {
     "easy": (
-        "        if not self.zk.exists(CONFIG_PATH):",
+        "        self.zk.ensure_path(CONFIG_PATH)",
         "        raise TooManyConflicts('broken')",
         "try: master_push_update()\nexcept TooManyConflicts as error: print(error)",
     ),
