@@ -13,7 +13,6 @@ def files_with(pattern):
 def test_only_the_helper_starts_a_process_or_signals_a_group():
     allowed = {
         "app/project/subprocesses.py",
-        "app/mapreduce/job_process.py",  # the worker
         "app/harness/child_process.py",  # it needs eventlet's Popen, and leaves the rest to the helper
         "lab/prepare.py",  # it runs before the packages are installed
         # These two run in the user's pytest, where `app` may be the user's own package.

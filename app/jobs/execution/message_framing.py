@@ -23,7 +23,7 @@ TOKEN_BYTES = 8
 STILL_SERVING, MEMORY_GREW, OUT_OF_MEMORY = b"+", b"-", b"!"
 
 
-def send(line: Any, data: bytes, file: IO[bytes] | None = None) -> None:
+def send(line: Any, data: bytes, file: IO[bytes] | socket.socket | None = None) -> None:
     """Send ``data`` as one frame, and attach the descriptor of ``file`` if it is given.
 
     Raises:

@@ -9,7 +9,7 @@ import pytest
 
 from app.jobs.execution.calls import Cut, Finish, Map, Reduce
 from app.jobs.execution.checksummed_files import EMPTY
-from app.mapreduce import job_code, job_process
+from app.mapreduce import job_code, job_forks, job_process
 from tests.commands import ROOT, python
 
 JOB = """
@@ -57,7 +57,7 @@ def project(tmp_path_factory):
 @pytest.fixture(scope="module")
 def process(project):
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(job_process, "TOP", project)
+        patch.setattr(job_forks, "TOP", project)
         patch.chdir(project)
         patch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
         process = job_process.JobProcess(400 << 20, timeout_s=60)

@@ -1,6 +1,6 @@
 """These tests check in which order calls get the job process, and when that process is stopped.
 
-The child process is a fake, so that the tests run in virtual time.
+The job process and its fork server are fakes, so that the tests run in virtual time.
 """
 
 import gc
@@ -29,12 +29,9 @@ PATIENT_S = 60.0
 def child(monkeypatch):
     """Return the fake child process. It takes ``call_s`` seconds for a call, and notes it in ``served``."""
     child = Mock(call_s=1.0, served=[])
-    child.process.poll.return_value = None
-    child.may_be_stale.return_value = False
-
-    def start(_, files):
-        child.files = files
-        return child
+    child.server = Mock(start_s=0.0)
+    child.server.fork.return_value = child
+    child.server.wait_until_ready = lambda: eventlet.sleep(child.server.start_s)
 
     def request(call, _):
         child.served.append(call.source.name)
@@ -42,7 +39,7 @@ def child(monkeypatch):
         return message_framing.STILL_SERVING + b"the result"
 
     child.request = request
-    monkeypatch.setattr(job_process, "_Child", start)
+    monkeypatch.setattr(job_process, "ForkServer", lambda _: child.server)
     monkeypatch.setattr(job_process, "decode_outcome", lambda _, response: response)
     return child
 
@@ -52,8 +49,8 @@ def process(child):
     return JobProcess(128 << 20, timeout_s=10 * IDLE_S)
 
 
-def cut_call(name="a call"):
-    return Cut(job="wordcount", source=Path(name), array=Path("array"), chunk_size=1)
+def cut_call(name="a call", job="wordcount"):
+    return Cut(job=job, source=Path(name), array=Path("array"), chunk_size=1)
 
 
 def run_all(process, calls):
@@ -67,22 +64,23 @@ def run_all(process, calls):
 
 def test_an_idle_process_is_stopped(process, child):
     process.call(cut_call())
-    assert not child.kill.called
+    assert not child.end.called
     eventlet.sleep(2 * IDLE_S)
-    assert child.kill.called
+    assert child.end.called
+    assert child.server.kill.called
 
 
 def test_a_process_that_was_started_in_advance_is_stopped_if_no_call_comes(process, child):
     process.warm()
     eventlet.sleep(2 * IDLE_S)
-    assert child.kill.called
+    assert child.server.kill.called
 
 
 def test_a_process_is_not_stopped_as_idle_during_a_later_call(process, child):
     process.call(cut_call())
     child.call_s = 2 * IDLE_S
     process.call(cut_call())
-    assert not child.kill.called
+    assert not child.end.called
 
 
 def test_a_call_that_begins_as_the_idle_time_ends_keeps_its_process(process):
@@ -109,7 +107,7 @@ def test_the_process_is_killed_with_its_caller(process, child):
     caller = eventlet.spawn(process.call, cut_call())
     eventually(lambda: child.served)
     caller.kill()
-    assert child.kill.called
+    assert child.end.called
 
 
 # --- the queues -----------------------------------------------------------------------------------------
@@ -138,3 +136,16 @@ def test_a_call_that_cannot_start_in_time_is_refused(process, child):
 
 def test_the_limit_on_waiting_does_not_end_a_call_that_has_started(process, child):
     assert process.call(cut_call(), wait_s=child.call_s / 10) == b"the result"
+
+
+@pytest.mark.parametrize("job", ["wordcount", "mine"])
+def test_the_start_of_the_fork_server_does_not_use_up_the_wait_of_uploads(process, child, job):
+    child.server.start_s, child.call_s = 5.0, 0.01
+    run_all(process, [(cut_call(job=job), 0.5)] * 6)
+
+
+def test_uploads_that_wait_together_share_a_new_process(process, child):
+    BackgroundCall(process.call, cut_call())
+    eventually(lambda: child.served)
+    run_all(process, [(cut_call(job="mine"), PATIENT_S)] * 6)
+    assert child.server.fork.call_count == 2

@@ -91,14 +91,14 @@ class Cluster(WorkerCluster, Client):
 
     def warm(self, workers):
         """Run jobs until each of these workers has a job process. A worker's first job starts one."""
-        while not all(worker.children() for worker in workers):
+        while not all(len(worker.descendants()) > 1 for worker in workers):
             self.ended(self.stored(as_file(noise(50, 50))))
 
     @contextlib.contextmanager
     def holding(self, workers):
         """Pause these workers' job processes, so that the workers hold the tasks that they claim."""
         self.warm(workers)
-        stopped = [pid for worker in workers for pid in worker.children()]
+        stopped = [pid for worker in workers for pid in worker.descendants()]
         for pid in stopped:
             os.kill(pid, signal.SIGSTOP)
         try:

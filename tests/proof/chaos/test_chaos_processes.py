@@ -67,8 +67,8 @@ def test_a_process_that_belongs_to_no_worker_is_reported():
         assert found == [f"process {stray.pid}"]
 
 
-@pytest.mark.parametrize(("processes", "strange"), [(1, 0), (3, 2)])
-def test_a_worker_may_have_only_one_job_process(processes, strange):
+@pytest.mark.parametrize(("processes", "strange"), [(2, 0), (4, 2)])
+def test_a_worker_may_have_only_a_fork_server_and_a_job_process(processes, strange):
     with worker(processes=processes) as (pod, environment):
         assert len(list(leaked_processes([pod], Path(environment["SHARED_DIR"])))) == strange
 
@@ -76,8 +76,8 @@ def test_a_worker_may_have_only_one_job_process(processes, strange):
 def test_a_workers_children_are_also_found_without_proc(monkeypatch):
     require_program("pgrep")
     with worker(processes=2) as (pod, _):
-        from_proc = pod.children()
+        from_proc = pod.descendants()
         monkeypatch.setattr("lab.workers.sys", SimpleNamespace(platform="darwin"))
 
         assert len(from_proc) == 2
-        assert sorted(pod.children()) == sorted(from_proc)
+        assert sorted(pod.descendants()) == sorted(from_proc)
