@@ -16,6 +16,8 @@ from _pytest.fixtures import FixtureFunctionDefinition
 @pytest.hookimpl(wrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config, parser: pytest.Parser) -> Generator[None]:
     """Load the plugin, unless it is loaded already or would clash with the user's own set-up."""
+    if sys.version_info < (3, 14):  # the plugin would end in a traceback
+        raise pytest.UsageError("Python 3.15 is needed: create .venv as docs/guides/install.md says")
     # This entry of the setting pythonpath has led pytest here. From now on it would hide the user's modules.
     sys.path[:] = [entry for entry in sys.path if Path(entry).parts[-2:] != ("lab", "..")]
     yield

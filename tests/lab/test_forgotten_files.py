@@ -22,7 +22,7 @@ PRIVATE = [
         "homework/submissions/a/quorum.py",
         "docs/examples/exam/demo_exam.py",
     ),
-    *("app/.notes.py", "app/.idea/a.xml", "app/#pages.py#", "app/a.py~", "docs/~$exam.docx"),
+    *("app/.notes.py", "app/.idea/a.xml", "app/a.py.orig", "docs/~$exam.docx", "app/#pages.py#"),
     *("docs/Thumbs.db", "k8s/outside_the_output.yaml"),
 ]
 FOLDERS = ["app", "docs", "homework", "lab"]

@@ -86,6 +86,12 @@ def test_a_test_file_may_name_the_plugin(clone, plugin):
     )
 
 
+def test_an_older_python_is_refused_in_one_line(clone, tmp_path):
+    (tmp_path / "older.py").write_text("import sys\nsys.version_info = (3, 12, 0)", encoding="utf-8")
+    output = run_pytest(clone, "pytest -p older", PYTHONPATH=str(tmp_path))
+    assert re.fullmatch(r"ERROR: Python 3\.15 is needed.*install\.md.*", output.strip())
+
+
 OWN_FIXTURE = "import pytest\n@pytest.fixture\ndef zookeeper(): return 7"
 NAMED_FIXTURE = "import pytest\n@pytest.fixture(name='zookeeper')\ndef mine(): return 7"
 USES_FIXTURE = "def test_it(zookeeper): assert zookeeper == 7"
