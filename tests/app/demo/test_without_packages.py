@@ -7,7 +7,7 @@ import pytest
 
 import app
 from app.project.folders import PACKAGES
-from tests.app.demo.playing import ROOT, SCRIPTS, assert_one_line
+from tests.app.demo.playing import ROOT, assert_one_line
 from tests.commands import python
 
 USAGE = 2
@@ -26,7 +26,6 @@ READ_FIRST = (
     "lab/prepare.py",
     "proof/__init__.py",
     "k8s_zk_template.py",
-    *SCRIPTS.values(),
 )
 # Any other module of the project may use what Python 3.9 lacks, so this program prints what it imports.
 AS_PYTHON_3_9 = """
