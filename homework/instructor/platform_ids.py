@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from functools import lru_cache
 
-from homework.instructor.column_readings import Candidates, without_accents, words_of
+from homework.instructor.column_readings import Candidates, differ_in_accents, without_accents, words_of
 from homework.instructor.platform_file_names import Platform
 from homework.instructor.roster import PARTICIPANT, Roster
 from homework.instructor.submissions import Submission
@@ -60,7 +60,7 @@ def _moodle_groups(name: str, roster: Roster, may_be_student: bool) -> Candidate
     groups = defaultdict(list)
     for row in roster.rows:
         for column, cell in enumerate(roster.sheet.values(row)[2:]):
-            if cell and _words(cell) == _words(name):
+            if cell and _words(cell) == _words(name) and not differ_in_accents(name, cell):
                 groups[column, cell].append(row)
             elif (
                 may_be_student

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from homework.instructor import PlanError, collect
+from lab.project_files import listed
 from tests.commands import ROOT, ended
 from tests.homework.instructor.classes import MOODLE, ONE, plan_and_fill, use_fake_grader, zipped
 
@@ -159,7 +160,9 @@ def test_the_same_grades_need_no_record_of_the_last_run(run):
     assert run(50, "--results=new") == 0
 
 
-def test_git_ignores_a_graded_sheet(tmp_path):
+def test_git_ignores_the_files_of_a_class_but_no_file_of_the_project(tmp_path):
     (tmp_path / ".gitignore").write_bytes((ROOT / ".gitignore").read_bytes())
     ended("git", "init", cwd=tmp_path, check=True)
-    assert ended("git", "check-ignore", "worksheet-graded.csv", cwd=tmp_path).returncode == 0
+    private = ["class.zip", "worksheet.csv", "worksheet-graded.csv"]
+    paths = [*private, "app/answers.zip", *listed()]
+    assert ended("git", "check-ignore", *paths, cwd=tmp_path).stdout.split() == private

@@ -117,6 +117,28 @@ def test_an_anonymous_worksheet_may_be_translated(fill):
     assert filled == sheet.replace("Abgegeben,", "Abgegeben,20")
 
 
+def translated(before=("", ""), between=("", ""), last="Zuletzt geändert (Bewertung)"):
+    """Return a worksheet with more headings and cells before the status, and behind the grade."""
+    headings = f"ID,Name,Nummer,{before[0]}Status,Bewertung,{between[0]}Bestwertung,Änderbar,{last}\n"
+    cells = f",{before[1]}Abgegeben,,{between[1]}20,Ja,-\n"
+    return f"{headings}Teilnehmer/in11,Student Øne,{cells}Teilnehmer/in12,Student Two,{cells}"
+
+
+@pytest.mark.parametrize("last", ["Zuletzt geändert (Bewertung)", "Zuletzt geändert (Punkte)"])
+@pytest.mark.parametrize("cells", ["gut,,", "gut,5,", "5,gut,", ",,"])
+def test_two_columns_behind_a_translated_grade_column_need_an_option(fill, cells, last):
+    with pytest.raises(PlanError, match="--column"):
+        fill(FROM_MOODLE, translated(between=("Notiz,Bonus,", cells), last=last))
+
+
+@pytest.mark.parametrize(
+    "options", [{"before": ("Institut,Abteilung,", "Informatik,,")}, {"last": "Zuletzt geändert (Punkte)"}]
+)
+def test_the_empty_columns_of_a_translated_worksheet_need_no_option(fill, options):
+    sheet = translated(**options)
+    assert fill(FROM_MOODLE, sheet) == sheet.replace("Abgegeben,", "Abgegeben,20", 1)
+
+
 def test_the_plan_lists_the_students_whom_moodles_worksheet_calls_late(fill, tmp_path):
     sheet = (
         "Identifier,Full name,Status,Grade,Maximum Grade\n"

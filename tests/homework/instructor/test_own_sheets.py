@@ -285,3 +285,39 @@ def test_the_worksheet_of_another_assignment_is_refused_although_its_names_fit()
 def test_one_refusal_names_all_that_is_missing():
     message = refusal(folders("{name}"), sheet("Nombre,Nota", "{name},"), points=None)
     assert [option for option in ("--match-column", "--column", "--points") if option not in message] == []
+
+
+def graded_names(scores, names, encoding="utf-8"):
+    text = "Name,Grade\n" + "".join(f"{name},\n" for name in names)
+    filled = plan_and_fill(scores, text.encode(encoding, "replace"), points=Decimal(100))[1]
+    return [line.partition(",")[2] for line in filled.decode(encoding).splitlines()[1:]]
+
+
+@pytest.mark.parametrize(
+    ("author", "names", "encoding"),
+    [
+        ("Lê Văn Hùng", ["Lê Văn Hưng"], "utf-8"),
+        ("Le Van Hung", ["Lê Văn Hưng", "Lê Văn Hùng"], "utf-8"),
+        ("Lê Thủy", ["Lê Thủy", "Lê Thúy"], "cp1252"),
+        ("Le Thuy", ["Lê Thủy", "Lê Thúy"], "cp1252"),
+        ("Lê Thủy", ["Lê Thủy", "Le Thuy"], "cp1252"),
+    ],
+)
+def test_a_name_with_other_accents_gets_no_grade(author, names, encoding):
+    with pytest.raises(PlanError, match=author):
+        graded_names({author: 10, "Bob Birch": 50}, [*names, "Bob Birch"], encoding)
+
+
+def test_names_that_differ_only_in_accents_get_their_own_grades():
+    assert graded_names({"Lê Văn Hùng": 10, "Lê Văn Hưng": 50}, ["Lê Văn Hưng", "Lê Văn Hùng"]) == [
+        "50",
+        "10",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("author", "name"),
+    [("Le Thuy", "Lê Thúy"), ("Lê Thúy", "Le Thuy"), ("Lê Thuy", "Lê Thúy"), ("Lê Thuý", "Lê Thúy")],
+)
+def test_accents_may_be_left_out_or_moved(author, name):
+    assert graded_names({author: 10, "Bob Birch": 50}, [name, "Bob Birch"]) == ["10", "50"]
