@@ -10,13 +10,12 @@ from pathlib import Path
 
 from homework.grading.find_solution import COPY_SUFFIX, find_solutions
 from homework.grading.isolated_run import ASSIGNMENTS, load_assignment, starter_file
-from lab.project_files import listed, module_files
+from lab.project_files import import_statements, listed, module_files
 
 MAX_BYTES = 1 << 17
 _DEFINITION = re.compile(rb"^(?:def|class) +(\w+)", re.MULTILINE)
 # A helper file for any assignment may define these names, so they do not show which assignment a file solves.
 _COMMON_NAMES = frozenset({b"merge", b"required"})
-_IMPORT = re.compile(rb"^[ \t]*(?:from|import|lazy) .*", re.MULTILINE)
 # With one of these words in a path, the student says that the file is not the one to grade.
 _SET_ASIDE = re.compile(r"(?<![a-z])(?:old|backup|bak|draft|tests?)(?![a-z])")
 
@@ -88,7 +87,7 @@ def other_versions(assignment: str, chosen: Path, files: Mapping[Path, Path]) ->
     if chosen not in files or files[chosen].stat().st_size > MAX_BYTES:
         return []
     source = files[chosen].read_bytes().removeprefix(b"\xef\xbb\xbf")
-    imported = re.findall(r"\w+", b" ".join(_IMPORT.findall(source)).decode(errors="replace"))
+    imported = re.findall(r"\w+", b" ".join(import_statements(source)).decode(errors="replace"))
     return [
         path
         for path in other_solutions(assignment, files)

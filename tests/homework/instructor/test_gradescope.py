@@ -18,12 +18,24 @@ def test_the_archive_has_valid_executable_scripts_at_its_top_level(tmp_path):
     assert main(["autograder", "gradescope", "quorum", str(tmp_path / "quorum.zip")]) == 0
 
     with zipfile.ZipFile(tmp_path / "quorum.zip") as archive:
-        assert {"setup.sh", "run_autograder", "requirements.lock", "homework/grading/case_runner.py"} <= {
-            *archive.namelist()
-        }
+        assert {
+            "setup.sh",
+            "run_autograder",
+            "requirements.lock",
+            "requirements-dev.txt",
+            "homework/grading/case_runner.py",
+        } <= {*archive.namelist()}
         for script in ("setup.sh", "run_autograder"):
             assert archive.getinfo(script).external_attr >> 16 & 0o111
             assert subprocess.run(["bash", "-n"], input=archive.read(script), check=False).returncode == 0
+
+
+def test_the_setup_installs_the_uv_that_the_project_pins():
+    script = SETUP.partition("UV_PYTHON_INSTALL_DIR")[0].replace("/autograder/source", str(ROOT))
+    words = subprocess.check_output(
+        ["bash", "-c", f'python3() {{ echo "$*"; }}\n{script}'], text=True
+    ).split()
+    assert words[-1].startswith("uv==")
 
 
 # These shell functions replace the programs.

@@ -59,7 +59,7 @@ def write(folder, files):
 
 @pytest.fixture(scope="module")
 def clone(tmp_path_factory):
-    """A copy of the project without git, with additions, and with private files in every folder."""
+    """A copy of the project without git, with additions, and with private files where they are allowed."""
     top = tmp_path_factory.mktemp("clone")
     files = project_files.project_files()
     for name, file in files.items():
@@ -70,8 +70,10 @@ def clone(tmp_path_factory):
     for name, line in {"app/errors.py": "import app.tuning", "docs/index.md": "[Term](syllabus.md)"}.items():
         write(top, {name: f"{(top / name).read_text('utf-8')}\n{line}\n"})
     names = ["grades.csv", "my_solution.py", "quorum.py.bak", "exam.md", "a.png", "submissions/a/quorum.py"]
-    for folder in {(top / name).parent for name in (*files, *ADDITIONS)} - {top / "docs" / "rooms"}:
+    for folder in (top, top / "homework", top / "docs" / "examples", top / "docs" / "examples" / "bank"):
         write(folder, dict.fromkeys(names, f"# {PRIVATE}\n"))
+    for folder in {(top / name).parent for name in files}:
+        write(folder, dict.fromkeys([".exam.md", "quorum.py.bak"], f"# {PRIVATE}\n"))
     return top
 
 
@@ -114,7 +116,7 @@ def test_the_additions_that_are_named_are_those_in_the_handout(handout):
 @pytest.mark.slow
 def test_the_files_that_are_left_out_are_named(handout):
     named = re.findall(r"^left out.*: (.*)", handout[1], re.M)
-    assert {"my_solution.py", "homework/grades.csv", "homework/submissions/", "docs/exam.md"} <= set(named)
+    assert {"my_solution.py", "homework/grades.csv", "homework/submissions/", "docs/.exam.md"} <= set(named)
     assert not set(named) & set(ADDITIONS)
 
 
@@ -147,9 +149,11 @@ def test_the_site_offers_only_the_listed_modules(clone):
 
 
 @pytest.mark.slow
-def test_the_docs_of_the_site_include_no_private_file(clone, tmp_path):
+def test_the_docs_of_the_site_include_no_private_file(clone, tmp_path, tmp_path_factory):
     """Only one page is rendered, to save time. It links to folders, whose files get pages too."""
     pytest.importorskip("sphinx")
+    clone = shutil.copytree(clone, tmp_path_factory.mktemp("docs") / "clone")
+    write(clone, dict.fromkeys(["docs/exam.md", "app/jobs/my_solution.py"], f"# {PRIVATE}\n"))
     write(clone, {"docs/index.md": "# Docs\n\n[a](../homework) [b](../app/jobs) [c](syllabus.md)\n"})
     program = (
         "import sys, pathlib; from docs.generate import pages; found = pages.sources(); print(*found); "
