@@ -5,14 +5,12 @@ import re
 from collections.abc import Collection
 from pathlib import Path
 
-from app.project.folders import EXAMPLES, TOP
 from homework.grading.case_runner import function_names
 from homework.grading.isolated_run import demo_file, starter_file
 from homework.grading.module_error import ModuleError
 from homework.grading.submission import load_assignment, reference_functions
 from homework.grading.submission.reference import has_adapters
-from lab.course_modules import AmbiguousModuleError, files, path_in_copy, require_unique
-from lab.project_files import project_files
+from lab.course_modules import AmbiguousModuleError, path_in_copy, require_unique
 
 
 def check_name(name: str) -> None:
@@ -23,17 +21,8 @@ def check_name(name: str) -> None:
         raise ModuleError(error.cause, error.remedy) from None
 
 
-def unpublished_files(name: str) -> list[str]:
-    """Return the paths of the files in the folder of a module in docs/examples that are not its parts."""
-    if not (folder := starter_file(name).parent).is_relative_to(EXAMPLES):
-        return []
-    published = {*project_files(modules=[name]).values()}
-    present = files([folder.relative_to(TOP).as_posix()])
-    return [path for path, file in present.items() if file.is_relative_to(folder) and file not in published]
-
-
-def check_files(name: str, graded: Path, workdir: Path) -> bool:
-    """Check that a module's parts fit, and return whether it has a reference that the test cases can call.
+def check_files(name: str, graded: Path, workdir: Path) -> None:
+    """Check that a module's parts fit.
 
     Args:
         name: The name of the assignment.
@@ -65,14 +54,12 @@ def check_files(name: str, graded: Path, workdir: Path) -> bool:
     if is_comparable and (swapped := swapped_parameters(starter.read_bytes(), source, assignment.names)):
         cause = f"{starter.name}: {swapped[0]} has its parameters in another order than in {protocol.name}"
         raise ModuleError(cause, "Use the same order in both files")
-    asked = function_names(name)
-    missing = {*asked} - {*reference_functions(name)} if has_adapters(name) else set()
-    if missing and len(assignment.names) > 1:
+    asked, table = {*function_names(name)}, {*reference_functions(name)}
+    if has_adapters(name) and not asked <= table and (missing := {*assignment.names} - table):
         raise ModuleError(
-            f"{cases} has no REFERENCE for {min(missing)}, which adapters need with several functions",
+            f"{cases} has no REFERENCE for {min(missing)}, which adapters need",
             "Add a dictionary REFERENCE that maps each function's name to a correct version",
         )
-    return not missing or {*assignment.names} <= {*reference_functions(name)}
 
 
 def twin_exceptions(starter: bytes, protocol: bytes, assigned: Collection[str]) -> list[str]:

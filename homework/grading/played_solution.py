@@ -1,9 +1,11 @@
 """This module lets a game of ``lab.scenarios`` run a submission in place of the reference solution."""
 
 from collections.abc import Sequence
+from functools import partial
 from types import ModuleType
 
-from homework.grading.submission import connected_modules, connecting_code, load_assignment, load_submission
+from homework.grading.submission import connected_modules, load_assignment, load_submission
+from homework.grading.submission.protocol_source import connected_source
 from lab.scenarios.errors import ScenarioError
 from lab.scenarios.solution import Replacement, Solution
 
@@ -24,5 +26,7 @@ class PlayedSolution(Solution):
                 f"{self.file} does not solve one assignment of this protocol ({needs or 'it has none'})"
             )
         (name,) = solved
-        ending = connecting_code(name, str(self.file), known[name].names)
-        return Replacement(known[name].ours, ending, connected_modules(name))
+        connect = partial(
+            connected_source, name=name, functions=known[name].names, options={"file": str(self.file)}
+        )
+        return Replacement(known[name].ours, connect, connected_modules(name))

@@ -79,7 +79,7 @@ def _require_calls(name: str, file: Path) -> None:
         if len(load_assignment(name).names) > 1 and function in reference_functions(name):
             trial, has_finished = Trial(name, file), False
             with suppress(Exception):  # a class is replaced by a function, which a test may notice
-                has_finished = not list(cases(trial.begin([function], None)))
+                has_finished = not list(cases(trial.begin(function, [function], None)))
             is_called, _ = trial.end()
             if has_finished and not is_called:
                 raise ModuleError(

@@ -98,7 +98,7 @@ def _with_solution(moves: str, solution: Solution, folder: Path | None) -> Code:
         loaded = solution.load()
     replacement = solution.replacement(loaded, assignments)
     module, path = _locate(replacement.file, folder)
-    source = f"{_source(module, path)}\n{replacement.ending}"
+    source = replacement.change(_source(module, path).encode()).decode()
     finder = _ChangedSources({module: (path, source)})
     with _private_modules(finder, folder, replacement.modules), _loading(file=file):
         protocol = import_module(moves).PROTOCOL

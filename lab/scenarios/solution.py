@@ -5,7 +5,7 @@ therefore has the subclass.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from types import ModuleType
@@ -17,12 +17,12 @@ class Replacement:
 
     Attributes:
         file: The protocol's file, relative to the project's top folder or to a course module.
-        ending: The code to append to that file.
-        modules: The modules which that code imports, and of which each game needs its own copy.
+        change: Turns the source of that file into the new source.
+        modules: The modules which the new source imports, and of which each game needs its own copy.
     """
 
     file: str
-    ending: str
+    change: Callable[[bytes], bytes]
     modules: Collection[str]
 
 

@@ -56,5 +56,5 @@ class SmallModule:
         return {name: row.status for name, row in self.rows(solution, **options).items()}
 
     def forget(self):
-        for name in ("homework.grading.small_cases", "small_rules"):
+        for name in ("homework.grading.small_cases", "homework.small", "small_rules"):
             sys.modules.pop(name, None)

@@ -34,6 +34,10 @@ FAULTS = {
     "name": ({"cases": "ASSIGNMENT = assigned('double, triple')"}, "does not define triple"),
     "demo": ({"cases": "ASSIGNMENT = assigned('double, quadruple', 'smal')"}, "no demo 'smal'"),
     "adapters": ({"adapters": ""}, "no REFERENCE for double"),
+    "adapters for one function": (
+        {"adapters": "", "cases": "ASSIGNMENT = assigned('quadruple')"},
+        "no REFERENCE for quadruple",
+    ),
     "twins": ({"starter": FULL, "rules": f"{FULL}def add(): raise Full"}, "a second class Full"),
     "order": (
         {"cases": "FUNCTIONS = (lambda s: _quadruple(s), lambda s: _double(s))"},
@@ -75,8 +79,9 @@ def test_a_valid_module_is_accepted(small_module, parts):
     assert small_module.statuses(f"{FUNCTIONS}TWO = 2") == PASSED
 
 
-def test_one_function_may_have_adapters_and_several_tests_without_a_table(small_module):
-    small_module.write("ASSIGNMENT = assigned('quadruple')", adapters="")
+def test_one_function_may_have_adapters_and_several_tests(small_module):
+    table = f"{FUNCTIONS}REFERENCE = dict(quadruple=quadruple)"
+    small_module.write(f"ASSIGNMENT = assigned('quadruple')\n{table}", adapters="")
     assert small_module.statuses() == PASSED
 
 

@@ -1,6 +1,7 @@
 """These tests check that a handout of a course module works without the module's reference solution."""
 
 import ast
+import re
 import shutil
 import zipfile
 
@@ -8,7 +9,7 @@ import pytest
 
 from app.errors import BadSettingError
 from homework.instructor.handout import write as write_handout
-from homework.instructor.handout_stubs import remove_reference
+from homework.instructor.handout_reference import remove_reference
 from tests.commands import ROOT, python
 
 MODULE = ROOT / "docs" / "examples" / "commit"
@@ -108,12 +109,31 @@ HELPERS = "SECRET = 7\nLIMIT = 3\n@cache\ndef _helper(): return SECRET\ndef othe
 )
 def test_the_helpers_that_only_the_reference_needs_are_removed(stripped, assigned):
     protocol, _ = stripped(f"{HELPERS}{assigned}\n")
-    body = [node for node in ast.parse(protocol).body if getattr(node, "name", "") != "_from_bank"]
-    assert [ast.unparse(node).split()[:2] for node in body] == [
-        ["LIMIT", "="],
-        ["def", "other():"],
-        [assigned.split()[0], "decide(*args," if assigned.startswith("def") else "decide:"],
+    assert [word for word in ("SECRET", "_helper", "LIMIT = 3", "def other") if word in protocol] == [
+        "LIMIT = 3",
+        "def other",
     ]
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "def other(best): return best",
+        "def other():\n    best = 1\n    return lambda: best",
+        "OTHER = [best for best in (1, 2)]",
+        "class Other:\n    def best(self): return self.best",
+    ],
+)
+def test_a_local_name_does_not_keep_a_helper(stripped, other):
+    assert "SECRET" not in stripped(f"def best(): return 'SECRET'\ndef decide(): return best()\n{other}\n")[0]
+
+
+def test_only_the_comments_that_touch_a_removed_definition_go(stripped):
+    parts = "# 1\n\n# a\n# b\n{}\n    # c\n# d\n\n# 2\n"
+    protocol = parts.format("def decide():\n    return 7") + "TABLE = [decide]\n"
+    cases = parts.format("REFERENCE = {}")
+    for text in stripped(protocol, cases):
+        assert re.findall(r"^ *# (\w)$", text, re.M) == ["1", "2"]
 
 
 @pytest.mark.parametrize("demo", ["from rules import SECRET as s", "import rules\nrules.SECRET"])
