@@ -104,13 +104,21 @@ def _postponed(body: Sequence[Statement], assigned: Mapping[Statement, list[ast.
 
 
 def _evaluated(node: ast.AST) -> Iterator[ast.AST]:
-    """Yield the expressions that run when a statement does, unlike the body of a function."""
+    """Yield the expressions that run when a statement does, unlike the body of a function.
+
+    Annotations count only where a library reads them: in a derived class, and in ``singledispatch``.
+    """
     if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-        defaults = [*node.args.defaults, *filter(None, node.args.kw_defaults)]
-        yield from [*node.decorator_list, node.args] if node.decorator_list else defaults
+        yield from (*node.decorator_list, *node.args.defaults, *filter(None, node.args.kw_defaults))
+        if any(getattr(decorator, "attr", "") == "register" for decorator in node.decorator_list):
+            yield node.args
+    elif isinstance(node, ast.AnnAssign):
+        yield from filter(None, [node.value])
     elif isinstance(node, ast.expr):
         yield node
     else:
+        if isinstance(node, ast.ClassDef) and node.bases:
+            yield from (field.annotation for field in node.body if isinstance(field, ast.AnnAssign))
         for child in ast.iter_child_nodes(node):
             yield from _evaluated(child)
 

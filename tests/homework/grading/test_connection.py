@@ -87,6 +87,10 @@ USES = {
     "subclass": "class SubN(Rule): pass\nuseN = SubN()",
     "key": "namesN = {Rule: 'own'}\ndef useN(): return namesN[type(Rule())]",
     "union": "UnionN = Rule | None\ndef useN(): return isinstance(Rule(), UnionN) and Rule()()",
+    "dispatch": "@functools.singledispatch\ndef byN(x): pass\n"
+    "@byN.register\ndef _(x: Rule): return x()\nuseN = lambda: byN(Rule())",
+    "model": "from pydantic import BaseModel\n"
+    "class ModelN(BaseModel, arbitrary_types_allowed=True): x: Rule\nuseN = lambda: ModelN(x=Rule()).x()",
     "known subclasses": "useN = Base.__subclasses__()[0]()",
     "registry of subclasses": "useN = KINDS['Rule']()",
     "exception": "allN = (Failure,)\ndef useN():\n try: raise Failure\n except allN as e: return e.text",
@@ -131,6 +135,12 @@ def test_several_uses_get_a_solution_that_imports_them(connect, seed):
 def test_a_solution_can_try_a_given_helper_while_it_is_loaded(connect):
     solution = SOLUTION.format(imported="Base, Late, twice") + "assert twice() == 'ownown'"
     assert connect("def twice(): return pick() * 2", solution).twice() == "ownown"
+
+
+def test_a_solution_can_extend_a_record_that_only_mentions_an_assigned_name(connect):
+    solution = SOLUTION.format(imported="Base, Late, Record") + "class Mine(Record): pass"
+    protocol = connect("@dataclass\nclass Record:\n    pick: Rule", solution)
+    assert sys.modules["homework.small"].Mine.__base__ is protocol.Record
 
 
 def test_a_solution_gets_the_class_that_the_protocol_derives_from_its_own(connect):
