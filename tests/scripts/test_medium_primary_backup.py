@@ -165,7 +165,7 @@ def disks(answer, *servers):
     found = {}
     for disk in (server.disk for server in servers):
         names = os.listdir(disk) if disk.exists() else []  # noqa: PTH208 (several times faster than glob)
-        found[disk.name] = [(disk / name).read_bytes() for name in names if name.startswith(answer["job_id"])]
+        found[disk.name] = [(disk / name).read_bytes() for name in names if answer["job_id"] in name]
     return found
 
 
@@ -508,7 +508,7 @@ def test_a_copy_gets_its_name_only_when_it_is_durable(primary, backup, long_time
 
     answer = primary.master_synchronous_write(b"order")
 
-    in_the_end = [file.name for file in backup.disk.glob(f"{answer['job_id']}*")]
+    in_the_end = [file.name for file in backup.disk.glob(f"*{answer['job_id']}*")]
     assert names[:1] != in_the_end, (
         "A crash must not leave half a copy under a job's name, so a copy is first written to a draft. "
         f"The copy of /jobs/{answer['job_id']} had its final name before its fsync."
@@ -777,7 +777,7 @@ def test_a_successful_copy_exists_at_every_step_of_a_restart(
 ):
     answer = primary.master_synchronous_write(b"order")
     backup.zk.stop()
-    (copy,) = backup.disk.glob(f"{answer['job_id']}*")
+    (copy,) = backup.disk.glob(f"*{answer['job_id']}*")
     steps = Steps()
     on_fsync["backup"] = lambda _: steps.reach("while it saved the payload again")
 
@@ -848,3 +848,25 @@ def test_the_lectures_functions_store_a_write_on_two_disks(zookeeper, long_timeo
     assert (answer["status"], found) == ("success", {"primary": [b"order"], "backup": [b"order"]}), (
         f"{ON_BOTH_DISKS}. {describe(answer)}, and the copies are {found}."
     )
+
+
+@placed_fault
+@pytest.mark.parametrize("ack_timeout_s", [30, 0.5], ids=["ACK in time", "late ACK"])
+def test_the_disks_agree_with_the_answer_if_the_lectures_listener_is_the_backup(
+    zookeeper, monkeypatch, tmp_path, ack_timeout_s
+):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.setattr(script, "ACK_TIMEOUT_S", ack_timeout_s)
+    monkeypatch.setattr(script, "DISK_DELAY_S", 1)
+    zk = zookeeper.client("backup")
+    zk.ensure_path(f"{script.LECTURE_ROOT}/jobs")
+    zk.ChildrenWatch(f"{script.LECTURE_ROOT}/jobs", script.backup_replication_listener)
+    backup = SimpleNamespace(disk=script.lecture_disk("backup"))
+
+    with script.connect(script.LECTURE_ROOT) as session:
+        primary = Primary(session, script.lecture_disk("primary"))
+        answer = write(primary, backup, b"order")
+
+    eventlet.sleep(5)
+    assert answer["status"] == "success" or ack_timeout_s < 1, f"{SUCCEEDS}. {describe(answer)}."
+    assert_disks_agree_in_the_end(answer, b"order", primary, backup)

@@ -106,6 +106,43 @@ EXPERIMENTS = {
     ),
     "a rollback in the method": (HARD, STORE, ROLLBACK_IN_THE_METHOD, 1, UNDONE),
     "a rollback in the function": (HARD, CALL, ROLLBACK_IN_THE_FUNCTION, 1, UNDONE),
+    "a rollback after a read": (
+        HARD,
+        STORE,
+        f"self.quorum_read(object_id); {ROLLBACK_IN_THE_METHOD}",
+        1,
+        UNDONE,
+    ),
+    "a rollback that creates the znodes again": (
+        HARD,
+        STORE,
+        ROLLBACK_IN_THE_METHOD.replace(
+            "self.zk.set(", 'self.zk.delete(f"/objects/{object_id}/replica_{i}"); self.zk.create('
+        ),
+        1,
+        UNDONE,
+    ),
+    "a write that avoids the deaths": (
+        HARD,
+        "lambda i: self.write_replica(",
+        "lambda i: QuorumClient.write_replica(self, ",
+        4,
+        "VERDICT in doubt: no replica has died",
+    ),
+    "a counter of updates": (
+        EASY,
+        "| change\n            try",
+        '| change | {"revision": stat.version}\n            try',
+        0,
+        "VERDICT held",
+    ),
+    "other names of the files": (
+        MEDIUM,
+        "self.disk / job_id",
+        'self.disk / f"job-{job_id}"',
+        0,
+        "VERDICT held",
+    ),
     "a failure without a rollback returns False": (
         HARD,
         STORE,

@@ -41,6 +41,13 @@ WRONG_EDITS = {
         "no_ack",
         "without the backup's",
     ),
+    "the listener only acknowledges": (
+        MEDIUM,
+        "backup.backup_replication_listener([job_id])",
+        "backup.send_ack(job_id)",
+        "listener",
+        "must be on both disks",
+    ),
     "a global counter": (
         MEDIUM,
         "job_id = str(uuid.uuid4())",

@@ -110,6 +110,19 @@ before = state()
 use("a")
 print(state() == before)
 """
+# A client that has seen a later transaction than the server's last one is what a replaced server meets.
+REPLACED_SERVER = """
+from kazoo.protocol.connection import _CONNECTION_DROP
+import demo_hard_quorum as script, threading
+
+quorum_write("a", "a")
+zk, is_lost = script.lasting_session(), threading.Event()
+zk.add_listener(lambda _: is_lost.set())
+zk.last_zxid = 2**62
+zk._call(_CONNECTION_DROP, None)
+is_lost.wait()
+print(quorum_write("b", "a"))
+"""
 GREEN_THREADS = f"""
 import eventlet
 eventlet.monkey_patch()
@@ -172,6 +185,12 @@ def test_ctrl_c_interrupts_the_caller_and_the_next_call_works(run):
 
     assert (process.stdout.count("interrupted\n"), process.stderr) == (3, "")
     assert process.stdout.endswith("bsuccess\n")
+
+
+def test_a_call_reaches_a_server_that_has_replaced_the_earlier_one(run):
+    process = run("-c", IMPORTS + REPLACED_SERVER)
+
+    assert process.stdout == "True\n", process.stderr
 
 
 def test_a_call_changes_nothing_global(run):

@@ -7,6 +7,7 @@ from functools import partial
 
 import eventlet
 import pytest
+from kazoo.exceptions import NoAuthError
 
 import demo_easy_eventual as easy
 import demo_hard_quorum as hard
@@ -265,6 +266,35 @@ def test_a_call_works_after_its_znodes_were_deleted(zk, call):
     call()
 
     assert list(tree(zk)[1]) == [root]
+
+
+@pytest.mark.parametrize(("script", "call"), [(medium, CALLS["medium"]), (hard, CALLS["hard"])])
+def test_a_call_creates_the_parents_of_its_root(zk, monkeypatch, script, call):
+    monkeypatch.setattr(script, "LECTURE_ROOT", "/students/mine")
+
+    call()
+
+    assert list(tree(zk, "/students")[1]) == ["mine"]
+
+
+def test_a_login_that_is_set_later_protects_new_objects(zk, monkeypatch):
+    zk.ensure_path("/lecture/objects")
+    hard.quorum_write("red", "x")
+    monkeypatch.setenv("ZK_AUTH", "course:secret")
+
+    hard.quorum_write("red", "secret")
+
+    with pytest.raises(NoAuthError):
+        tree(zk, "/lecture/objects/secret")
+
+
+def test_a_write_succeeds_in_a_watch_of_its_own_client(zk):
+    answers = eventlet.Queue()
+    zk.exists("/signal", watch=lambda _: answers.put(medium.master_synchronous_write("order", client=zk)))
+
+    zk.create("/signal")
+
+    assert answers.get(timeout=30)["status"] == "success"
 
 
 def test_the_guides_worker_converges(zookeeper):
