@@ -10,6 +10,7 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
+from app.harness.run_root import MARK
 from tests.commands import ROOT, python, surroundings
 from tests.conftest import nobody_listens
 
@@ -205,7 +206,7 @@ def test_a_paused_script_owns_its_marked_root_so_that_no_tour_removes_it(start, 
         read_until(process, "Press Enter")
         (root,) = roots_in(place)
 
-        assert place.client().get(f"/demos/{root}")[0] == b"root of a run"
+        assert place.client().get(f"/demos/{root}")[0] == MARK
         assert place.client().exists(f"/demos/{root}/owner").ephemeralOwner
 
 
