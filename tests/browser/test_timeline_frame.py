@@ -1,10 +1,13 @@
 """These tests check that the timeline's frame accepts messages only from the site, and only as data."""
 
+from contextlib import closing
+
 import pytest
 
 from app.viewer import page as timeline_page
 from proof.bench.site_loading import served
-from tests.browser.pages import replace_code, result, submit
+from proof.chromium import find_chromium
+from tests.browser.pages import open_context, replace_code, result, submit
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -78,3 +81,23 @@ def test_a_frame_that_no_header_sandboxes_is_sandboxed_before_it_gets_the_replay
     result(page)
     assert page.frame_locator("#timeline").locator(".replay").evaluate("() => window.origin") == "null"
     assert page.evaluate("window.hasLeaked") is None
+
+
+JEPSEN = (
+    '{"process":0,"type":"invoke","f":"write","value":1}\n{"process":0,"type":"ok","f":"write","value":1}'
+)
+
+
+def test_every_run_shows_its_replay_where_the_frame_has_a_process_of_its_own(browser, site):
+    """Chrome isolates a sandboxed frame in this way, but the tests' shared browser does not."""
+    isolating = browser.browser_type.launch(executable_path=find_chromium(), args=["--site-per-process"])
+    with closing(isolating), open_context(isolating, service_workers="block") as context:
+        page = context.new_page()
+        page.goto(f"{site}/judge.html")
+        page.locator("textarea").fill(JEPSEN)
+        entries = page.evaluate("history.length")
+        for _ in range(6):
+            submit(page)
+            result(page)
+            page.frame_locator("#timeline").locator("canvas").first.wait_for(timeout=60_000)
+        assert page.evaluate("history.length") == entries, "Back must leave the page"
