@@ -457,7 +457,7 @@ class QuorumView(View):
             tie = f"{rival} also came with version {chosen.counter}"
             return f"{tie}, so the read cannot tell which is newer.{rule}"
         if not rivals:
-            return f"It heard from {names}, and saw no other value.{self._missed_value(call, chosen)}"
+            return f"{self._unanimous_replies(call, chosen)}{self._missed_value(call, chosen)}"
         text = f"That value has the highest version among {names}"
         if ties:
             text = f"It shares its version with {shown(ties[0].value)}, so the ids of the writes decide"
@@ -467,6 +467,19 @@ class QuorumView(View):
             confirmed = "has confirmed that it has" if len(holders) == 1 else "have confirmed that they have"
             return f"{text}. The read has written it back, and {listing(holders)} {confirmed} it."
         return f"{text}." if call in self._sent else f"{text}. The read has not written it back."
+
+    def _unanimous_replies(self, call: Call, chosen: Content) -> str:
+        """Explain a read whose query found one value. Its write-back may have met other values afterwards."""
+        names = listing(lane.name for lane in self._replies(call))
+        later = self._later_replies.get(call, {})
+        others = {lane.name: reply for lane, reply in later.items() if reply.value != chosen.value}
+        if not others:
+            return f"It heard from {names}, and saw no other value."
+        values = listing(dict.fromkeys(shown(reply.value) for reply in others.values()))
+        return (
+            f"It chose {shown(chosen.value)} when it had heard only from {names}. It got {values} from "
+            f"{listing(others)} only during the write-back, which does not change that choice."
+        )
 
     def _missed_value(self, call: Call, chosen: Content) -> str:
         """Say where a newer value is, if a read that is part of a violation has missed it."""

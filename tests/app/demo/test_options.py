@@ -102,7 +102,7 @@ def test_weak_quorums_show_a_stale_read_and_then_run_the_workload(n, w, r, simul
 
 def test_the_naive_version_with_weak_quorums_names_the_act_that_it_skips(simulate):
     played = simulate("hard", "--weak", "--w", "2", "--protocol", "naive", "--operations", "4")
-    assert "leave out --protocol" in played.stdout
+    assert "run both versions" in played.stdout
 
 
 def test_a_weak_workload_without_a_violation_recommends_no_simulation(simulate):
