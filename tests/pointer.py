@@ -17,12 +17,13 @@ class Pointer:
         self._count = 0
         self.spot = {"x": 0, "y": 0}
 
-    def aim(self, selector):
-        """Move to the centre of the first element that matches."""
+    def aim(self, selector, across=0.5):
+        """Move to the first element that matches, at half its height and this share of its width."""
         control = self._page.locator(selector).first
         control.scroll_into_view_if_needed()
         box = control.bounding_box()
-        self.spot, self._count = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}, 0
+        self.spot = {"x": box["x"] + box["width"] * across, "y": box["y"] + box["height"] / 2}
+        self._count = 0
         return self
 
     def click(self, after_ms=1000):

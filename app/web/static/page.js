@@ -105,6 +105,7 @@ const stream = new Stream({
     document.body.classList.add("lost");
     if (!lostAt) [lostAt, strip.lost] = [Date.now(), strip.now];
     pods.silent(master);
+    job.paintSoon();
     say("connection", `No connection to the master${master ? `, ${shortName(master)}` : ""}. Reconnecting${why ? ` (${why})` : " …"}`);
   },
 });
@@ -124,7 +125,7 @@ for (const word of document.querySelectorAll("dfn")) word.replaceWith(...explain
 const panels = document.querySelectorAll("#bench > section");
 const fill = (panel) => panels.forEach((one) => one.classList.toggle("whole", one === panel && !one.classList.contains("whole")));
 for (const panel of panels) {
-  panel.append(h("button", { class: "link fill", "aria-label": "Show this panel in full screen, or leave full screen" }, "⤢"));
+  panel.append(h("p", "last-known", "Last known state"), h("button", { class: "link fill", "aria-label": "Show this panel in full screen, or leave full screen" }, "⤢"));
   click(panel, ({ target }) => {
     const own = target.closest("a, button, dfn, form, input, select, label, pre, #strip-lanes");
     if ((!own || own.classList.contains("fill")) && getSelection().isCollapsed) fill(panel);

@@ -5,6 +5,7 @@ import { ignoreSecondClicks } from "./second_click.js";
 
 const AGAIN_MS = 1_000;
 const SILENCE_MS = 25_000; // the master gives a sign of life every ten seconds
+const ROUNDS_KEPT = 20;
 const letter = (number) => "ABCD"[number];
 const memory = {}; // takes the place of localStorage where the browser blocks that
 const voter = stored("voter") || newKey();
@@ -34,11 +35,17 @@ function store(key, value) {
 
 const round = () => (now.token ? `${now.id}.${now.token}` : now.id);
 
+/** The pairs of a round and its confirmed answer, oldest first. The lesson can return to the round of an earlier step. */
+const confirmedVotes = () => new Map(stored("confirmed vote").split(",").map((vote) => vote.split(" ")).filter(([id]) => id));
+
 /** The answer that the master has confirmed for this browser in this round, or -1. */
-const confirmed = () => {
-  const [id, answer] = stored("confirmed vote").split(" ");
-  return id && id === round() ? Number(answer) : -1;
-};
+const confirmed = () => Number(confirmedVotes().get(round()) ?? -1);
+
+function setConfirmed(answer) {
+  const others = [...confirmedVotes()].filter(([id]) => id !== round()).slice(-ROUNDS_KEPT);
+  store("confirmed vote", [...others, ...(answer < 0 ? [] : [[round(), answer]])].map((vote) => vote.join(" ")).join());
+}
+
 const chosen = () => pending?.answer ?? confirmed();
 
 function statusText() {
@@ -68,11 +75,11 @@ function show() {
 async function choose(answer) {
   const sequence = Math.max(Date.now(), Number(stored("vote sequence")) + 1);
   const query = new URLSearchParams({ ballot: now.id, token: now.token ?? "", voter, answer, sequence });
-  const previous = stored("confirmed vote");
+  const previous = confirmed();
   const request = (pending = { answer });
   let inDoubt = false; // an earlier attempt may have been counted
   store("vote sequence", `${sequence}`);
-  store("confirmed vote", ""); // from here on the master may have either answer
+  setConfirmed(-1); // from here on the master may have either answer
   notice = "";
   show();
   while (pending === request) {
@@ -81,11 +88,11 @@ async function choose(answer) {
     if (pending !== request) return;
     if (reply?.ok && body?.id === now.id) {
       // Another tab of this browser may have sent a newer choice in the meantime.
-      if (stored("vote sequence") === `${sequence}`) store("confirmed vote", `${round()} ${body.answer}`);
+      if (stored("vote sequence") === `${sequence}`) setConfirmed(body.answer);
       pending = null;
     } else if (reply?.status === 409 || !now.open) {
       const refused = reply?.status === 409 && !inDoubt;
-      if (refused) store("confirmed vote", previous);
+      if (refused) setConfirmed(previous);
       if (confirmed() !== answer) notice = refused ? `Your vote for ${letter(answer)} arrived too late. ` : `Voting closed before your vote for ${letter(answer)} was confirmed. `;
       pending = null;
     } else {

@@ -63,6 +63,8 @@ def test_the_last_step_ends_with_a_score_and_can_start_the_lesson_again(student)
     student.says("#score", f"1 of {len(LESSON)}")
     outcomes = student.page.eval_on_selector_all("#taken li", "all => all.map((row) => row.className)")
     assert outcomes == ["skipped", "right", "wrong", *["skipped"] * len(LESSON[3:])]
-    go(student, "#lesson-restart")
+    student.press("#lesson-restart")
+    assert student.page.evaluate("sessionStorage['lesson answers']"), "one click erases nothing"
+    go(student, "#restart-confirm")
     go(student, "#lesson-next")
     assert not student.page.locator("#answers [aria-checked=true]").count()

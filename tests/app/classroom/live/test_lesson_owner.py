@@ -235,3 +235,15 @@ def test_the_phones_get_a_missed_step_as_soon_as_the_page_has_a_master_again(tab
     go(tab, "#show-logs")  # this reconnects the event stream
 
     assert vote(cluster, "1.1") == 200
+
+
+def test_a_phone_shows_its_vote_when_the_lesson_returns_to_that_step(instructor, tab_of):
+    phone = tab_of(f"{instructor.url}/vote", blank=True)
+    phone.page.goto(phone.url)
+    for step, letter, button in ((1, "B", "#lesson-next"), (2, "C", "#lesson-back")):
+        phone.says("#ask", LESSON[step]["ask"])
+        phone.press(f"#answers button:has(b:text-is('{letter}'))")
+        phone.says("#said", f"Your vote for {letter} is counted")
+        go(instructor, button)
+    phone.says("#ask", LESSON[1]["ask"])
+    assert "Your vote for B is counted" in phone.page.text_content("#said")

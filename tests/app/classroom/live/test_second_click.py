@@ -2,7 +2,9 @@
 
 import pytest
 
-from tests.app.classroom.live.test_lesson import did
+from app.lesson.questions import LESSON
+from tests.app.classroom.live.test_feedback import go
+from tests.app.classroom.live.test_lesson import come_to, did, phase
 from tests.app.classroom.live.test_lesson_owner import explain, vote
 from tests.app.classroom.live.test_one_lesson import runs
 from tests.pointer import Pointer
@@ -57,6 +59,14 @@ def with_address(tab):
 
 def test_a_double_click_leaves_the_enlarged_address_open(with_address):
     double_click(with_address, "#votes-enlarge", "#join")
+
+
+def test_a_slow_second_click_on_close_enlarges_no_panel(with_address):
+    with_address.press("#votes-enlarge")
+    pointer = Pointer(with_address.page).aim("#join-code").click()
+    assert pointer.is_over("#bench > section")
+    pointer.click(450)
+    assert not with_address.page.locator(".whole, dialog[open]").count()
 
 
 def test_the_voting_address_keeps_its_host_and_port_on_one_line(with_address):
@@ -119,3 +129,33 @@ def test_a_second_click_on_take_control_or_repeat_hits_and_selects_nothing(tab, 
         pointer.click(350)
         assert not tab.page.evaluate("getSelection().toString()")
     did(tab)
+
+
+@pytest.mark.parametrize("size", [(1366, 768), (375, 553)], ids=str)
+def test_a_resting_mouse_leads_through_step_6_although_the_votes_disappear(size, tab, cluster):
+    tab.page.set_viewport_size({"width": size[0], "height": size[1]})
+    runs(tab)
+    for _ in range(5):
+        go(tab, "#lesson-next")
+    assert vote(cluster, "5.1") == 200
+    tab.says("#votes-said", "1 vote")
+    pointer = Pointer(tab.page).aim("#lesson-do", across=0.05)
+    for label in [*LESSON[5]["do"], "Why?"]:
+        assert tab.page.text_content("#lesson-do") == label
+        pointer.click(350)
+        did(tab)
+    assert phase(tab) == "explanation"
+
+
+def test_the_busy_button_says_what_it_waits_for_and_is_free_once_the_step_is_left(tab):
+    come_to(tab, 9, 0)
+    tab.page.clock.set_fixed_time(tab.page.evaluate("Date.now() / 1000"))  # the step's pause never ends
+    tab.page.evaluate(
+        "() => { const later = setTimeout; setTimeout = (act, ms) => ms > 5000 || later(act, ms); }"
+    )
+    tab.press("#lesson-do")
+    tab.says("#fault-said", "Cut off")
+    assert tab.page.text_content("#lesson-do") == "Waiting for the fault to end …"
+    tab.press("#lesson-back")
+    did(tab)
+    assert tab.page.text_content("#lesson-do") == LESSON[7]["do"][0]

@@ -11,6 +11,25 @@ from tests.conftest import until
 pytestmark = pytest.mark.slow
 
 
+# The page's stream reports a running job, and then ends for good.
+LOSE_THE_CONNECTION = """async () => {
+    const { prototype } = (await import("./static/stream.js")).Stream;
+    const stream = await new Promise((found) => {
+        prototype.open = function () { found(this); };
+        document.getElementById("show-logs").click();
+    });
+    const job = { name: "a.tif", job: "equalize", state: "running", phase: "map", phases: ["map"] };
+    stream.on.job({ ...job, id: "0".repeat(32), tasks_done: 1, tasks_total: 9 });
+    const card = document.querySelector(".card.master");
+    card.classList.add("harmed");
+    stream.fail("");
+    const look = card.className;
+    await new Promise(requestAnimationFrame);
+    const text = (selector) => document.querySelector(selector).textContent;
+    return { job: text("#job-state"), row: text("#jobs td:nth-child(3)"), card: look };
+}"""
+
+
 def inject(cluster, fault, workers):
     for worker in workers:
         order = {"pod": worker.pod, "fault": fault, "page": PAGE}
@@ -36,6 +55,12 @@ def test_pages_that_are_loaded_while_all_pods_have_crashed_wait_and_can_heal_the
     tab.says("#connection", "Connected to the master")
     all_alive(tab)
     phone.says("#said", "Wait for the next question")
+
+
+def test_without_a_connection_the_page_shows_no_running_job_and_keeps_the_marks_of_faults(tab):
+    shown = tab.page.evaluate(LOSE_THE_CONNECTION)
+    assert shown == {"job": "State unknown without a master", "row": "unknown", "card": "card silent harmed"}
+    assert tab.page.locator("#object .last-known").is_visible()
 
 
 def test_a_cut_off_master_claims_no_convergence_and_its_failover_is_timed_from_the_cut(tab, cluster):
