@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from app.errors import BadSettingError
+from app.project.simulation_errors import PreparationError
 from app.project.toml_files import TomlError
 from lab.patched_copies import PatchError
 
@@ -25,7 +26,7 @@ def try_build(build: Callable[[], None]) -> str | None:
     except subprocess.CalledProcessError as error:
         program = "pip" if "pip" in error.cmd else Path(error.cmd[0]).name
         return f"{program} failed with exit status {error.returncode}; see its message above"
-    except (BuildError, BadSettingError, TomlError, OSError) as error:
+    except (BuildError, BadSettingError, PreparationError, TomlError, OSError) as error:
         return str(error)
     except PatchError as error:
         return str(error).partition("\n")[0].removesuffix(".")  # the other lines quote the patch

@@ -28,6 +28,7 @@ from browser.build.pages import write_assets, write_data, write_html
 from browser.build.python_packs import write_python
 from browser.build.steps import write_recordings
 from docs.generate.pages import licences as docs_licences
+from homework.grading.grader import check_module
 from homework.grading.isolated_run import starter_file
 from homework.instructor.handout import contains_answer
 
@@ -72,6 +73,7 @@ def licences(into: Path) -> None:
 def check_assignments() -> None:
     """Raise BuildError if an assignment has an answer in it, which every student would start with."""
     for name in published.assignments():
+        check_module(name)
         if contains_answer(name):
             raise BuildError(
                 f"{starter_file(name)} has an answer in it, and the site would publish it. "

@@ -12,6 +12,7 @@ import pytest
 
 from browser.build import levels, output_folder, python_packs, site
 from browser.build.cache_reuse import cached
+from homework.grading.module_error import ModuleError
 from lab.patched_copies import copy_source_tree
 from tests.commands import ROOT
 
@@ -58,6 +59,14 @@ def test_a_finished_build_says_how_to_open_the_site(old_site, monkeypatch, capsy
     monkeypatch.setattr(site, "_replace_site", lambda: None)
     assert site.main() == 0
     assert f"http.server -d {old_site.name} -b 127.0.0.1" in capsys.readouterr().out
+
+
+def test_a_faulty_course_module_stops_the_build_with_one_line(monkeypatch):
+    def refuse(name):
+        raise ModuleError(f"{name} needs a file that is not published")
+
+    monkeypatch.setattr(site, "check_module", refuse)
+    assert output_folder.try_build(site.check_assignments).endswith("is not published")
 
 
 def test_a_failed_build_leaves_the_old_site(old_site, monkeypatch, capsys):
