@@ -8,6 +8,7 @@ from pathlib import Path
 from symtable import symtable
 from typing import Any, NoReturn
 
+from browser.runtime.syntax_errors import version_hint
 from homework.grading.case_runner import function_names
 from homework.grading.counterexamples.search import known_attacks, shortest
 from homework.grading.played_solution import PlayedSolution
@@ -109,7 +110,8 @@ def _written(code: str, file_name: str) -> set[str]:
     try:
         names, tree = set(symtable(code, file_name, "exec").get_identifiers()), ast.parse(code)
     except SyntaxError as error:
-        raise ScenarioError(f"your code is not valid Python: {error.msg} in line {error.lineno}") from error
+        problem = f"your code is not valid Python: {error.msg} in line {error.lineno}"
+        raise ScenarioError(version_hint(error).removesuffix(".") or problem) from error
     definitions = {one.name: one for one in tree.body if isinstance(one, ast.FunctionDef | ast.ClassDef)}
     return names - {name for name, definition in definitions.items() if _is_stub(definition)}
 

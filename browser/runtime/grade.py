@@ -3,7 +3,6 @@
 It modifies the project's files in place, so the process must have its own copy of them.
 """
 
-import datetime
 import os
 import sys
 from collections.abc import Callable, Iterator
@@ -18,6 +17,7 @@ from typing import Any
 
 from app.checker.verdict import Verdict
 from app.project.folders import EXAMPLES, IGNORE_CWD, TOP
+from browser.runtime.syntax_errors import version_hints
 from homework.grading.case_runner import check_functions, load_submission
 from homework.grading.console import LABELS, report
 from homework.grading.grader import FunctionRuns, portability_warnings, results_after_each_step
@@ -33,7 +33,6 @@ from homework.grading.rubric import Run
 from homework.grading.submission.streams import own_streams
 
 _OnRun = Callable[[int, int], object]
-_REAL_DATETIME = datetime.datetime
 
 
 def grade(
@@ -60,7 +59,7 @@ def grade(
     file = TOP / "homework" / f"{name}.py"
     file.write_text(answer, encoding="utf-8")
     in_this_process = _InThisProcess(name, file, Path(timeline).absolute(), on_run)
-    warnings = portability_warnings(name, file)
+    warnings = portability_warnings(name, file) + version_hints(answer)
 
     def results() -> Iterator[Result]:
         for result in results_after_each_step(name, in_this_process, steps, _quietly, warnings=warnings):
@@ -171,7 +170,6 @@ def _round_trips(file: Path) -> str:
 
 def _unload_project() -> None:
     """Unload the project's modules, so that later imports use the submission instead of the reference."""
-    vars(datetime)["datetime"] = _REAL_DATETIME  # each import of the simulation derives its class from this
     for name, module in list(sys.modules.items()):
         is_course_module = str(EXAMPLES) in (getattr(module, "__file__", None) or "")
         if is_course_module or name.startswith(("app", "demo_", "homework", "proof", "lab.simulated")):

@@ -472,3 +472,13 @@ def test_the_pages_own_limit_on_a_move_pauses_while_the_tab_is_hidden(context, s
     page.evaluate("document.hidden = false")
     page.clock.run_for(70_000)
     assert page.evaluate("outcome") == "stopped"
+
+
+@pytest.mark.parametrize(
+    "code", ["lazy import json", "pairs = [*pair for pair in ()]", "both = {**d for d in ()}"]
+)
+def test_syntax_of_a_newer_python_gets_a_hint(code, page, site):
+    page.goto(f"{site}/homework.html")
+    replace_code(page, code)
+    submit(page)
+    assert "Line 1 needs Python 3.15" in page.locator("#grading:visible").text_content()
