@@ -33,6 +33,7 @@ def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
 
     status, report = checker.check_file([history, *options])
     assessment, verdict, diagram = report.assessment, report.verdict, None
+    is_empty = assessment is not None and not (assessment.checked or assessment.left_out)
     if assessment is not None and assessment.is_textbook:
         diagram = textbook_report(
             assessment.history,
@@ -40,7 +41,7 @@ def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
             is_at_rest=assessment.is_at_rest,
             other_times=assessment.other_times,
         )
-    elif assessment is not None:
+    elif assessment is not None and not is_empty:
         try:
             drawn = page("Timeline of the history", assessed_chapters(assessment))
         except HistoryError as error:
@@ -49,6 +50,7 @@ def check_for_page(history: str, options: Sequence[str], timeline: str) -> int:
             Path(timeline).write_text(drawn, encoding="utf-8")
     result = {
         "verdict": verdict and {"outcome": verdict.outcome, "sentence": verdict.sentence},
+        "isEmpty": is_empty,
         "refusal": report.refusal,
         "remarks": report.remarks,
         "whyNoFindings": report.why_no_rows,

@@ -95,7 +95,8 @@ function start(order) {
 }
 
 function showResult({ status, text }) {
-  const { verdict, refusal, remarks, whyNoFindings, findings, diagram: report } = result ?? {};
+  const { verdict, isEmpty, refusal, remarks, whyNoFindings, findings, diagram: report } = result ?? {};
+  if (isEmpty) return summarize("warn", "The history has no operations. Type a line such as “P1: W(x)a”, or open a file.");
   if (!verdict) {
     if (status === EXIT_USAGE) summarize("bad", `The history was not checked. ${sentence(refusal || text.trim())}`);
     else byId("full-output").open = true;
@@ -107,9 +108,10 @@ function showResult({ status, text }) {
     byId("results").append(diagram.element, modelResults(report.findings, { onWitness: diagram.mark, defines: true }));
   } else {
     const [style, title] = {
-      held: ["good", "✓ Linearizable."], violated: ["bad", "✗ Not linearizable."], "in doubt": ["warn", "? Inconclusive."],
+      held: ["good", "✓ Linearizable"], violated: ["bad", "✗ Not linearizable"], "in doubt": ["warn", "? Inconclusive"],
     }[verdict.outcome];
-    summarize(style, `${title} ${sentence(verdict.sentence)} ${whyNoFindings && sentence(whyNoFindings)}`);
+    const reason = sentence(verdict.sentence); // it may begin with a name in lower case
+    summarize(style, `${title}${/^\p{Lu}/u.test(reason) ? "." : ":"} ${reason} ${whyNoFindings && sentence(whyNoFindings)}`);
     byId("results").append(modelResults(findings, { defines: true }));
   }
   const isTaskDone = linked || report?.findings.sequential?.verdict === "violated";
@@ -176,7 +178,7 @@ onStorageChange(() => {
   showOptions();
   markOldResult();
 });
-addEventListener("beforeunload", (event) => (draft.unsaved || (isLongUnsaved && history.value !== fileText)) && event.preventDefault());
+addEventListener("beforeunload", (event) => (draft.unsaved || isLongUnsaved) && event.preventDefault());
 form.onsubmit = (event) => {
   event.preventDefault();
   start({ files: { "/history": history.value }, act: "browser.runtime.check_history:check_for_page", given: ["/history", chosenOptions()] });

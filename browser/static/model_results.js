@@ -70,7 +70,7 @@ const BADGES = { held: ["good", "✓ satisfied"], violated: ["bad", "✗ violate
  */
 export function sentence(phrase) {
   // A phrase may begin with the name of a process, whose spelling must stay as it is.
-  const capitalized = phrase.replace(/^(because|the|every|all|one|no|nothing|each|after|only|line|textbook|for|too|order|a(?= read))\b(?=[ :])/, (word) => word[0].toUpperCase() + word.slice(1));
+  const capitalized = phrase.replace(/^(because|the|every|all|one|no|nothing|each|after|only|line|textbook|for|too|order|process|a(?= read))\b(?=[ :])/, (word) => word[0].toUpperCase() + word.slice(1));
   return `${capitalized.replace(/^("[^"]*"): /, "For $1, ")}.`;
 }
 

@@ -174,6 +174,12 @@ def test_laboratory_can_pause_and_rewind_to_the_same_run(lab, tab):
     assert [rewound.fetched(path) for path in ("jobs", "bench/history.jsonl")] == happened
 
 
+def test_a_lab_with_a_job_asks_before_it_is_left(lab, tab):
+    lab.press("#sample-text")
+    lab.says("#said", "was stored")
+    assert not tab.evaluate("dispatchEvent(new Event('beforeunload', {cancelable: true}))")
+
+
 def test_each_download_link_delivers_its_file(lab, tab):
     check_the_downloads(lab, tab)
 

@@ -249,3 +249,22 @@ def test_an_ignored_read_of_nil_is_not_drawn():
     history = assess(read_recording("P1: W(x)a\nP2:       R(x)NIL R(x)a"), nil_reads="ignore").history
     lanes = textbook_report(history)["processes"]
     assert [operation["text"] for lane in lanes for operation in lane["operations"]] == ["W(x)a", "R(x)a"]
+
+
+@pytest.mark.slow
+def test_an_empty_history_gets_a_request_for_input_and_no_results(page, site):
+    page.goto(f"{site}/judge.html")
+    page.locator("textarea").fill(" \n")
+    submit(page)
+    assert "Type a line" in page.locator("#summary:not(:empty)").text_content()
+    assert not page.locator("#results *, #timeline:visible").count()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("process", "start"), [("process 1", ". Process 1 read"), ("ada", ": ada read")])
+def test_no_sentence_of_the_summary_begins_in_lower_case(process, start, page, site):
+    read = {"op": "read", "key": "x", "value": "unwritten", "invoked_ns": 1, "returned_ns": 2}
+    page.goto(f"{site}/judge.html")
+    page.locator("textarea").fill(json.dumps({"process": process, "outcome": "ok", **read}))
+    submit(page)
+    assert page.locator("#summary:not(:empty)").text_content().startswith(f"✗ Not linearizable{start}")
