@@ -127,7 +127,8 @@ function peerLane(frame, hasButtons) {
     const staysAtSender = message.from === frame.partition || (message.to === frame.partition && span === 1);
     const first = staysAtSender ? Math.max(0, Math.min(left, sender - 1)) : left;
     const end = staysAtSender ? Math.max(left + span, sender + 1) : left + span;
-    const row = Math.max(...rowsInUse.slice(first, end)) + 1;
+    const freeRow = Math.max(...rowsInUse.slice(first, end)) + 1;
+    const row = hasButtons ? Math.max(freeRow, span) : freeRow; // a button stays in its row when the one above it goes
     rowsInUse.fill(row, first, end);
     const column = staysAtSender ? 2 * sender + 1 : 2 * left + span + 1;
     lane.appendChild(messageElement(message, hasButtons)).style.gridArea = `${row} / ${column} / auto / span 2`;

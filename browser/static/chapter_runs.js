@@ -59,16 +59,17 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
     else uncoverSentence();
   }
 
-  /** On a low screen, the bar of buttons sticks to the window's edge and would cover the sentence, or the picture beside it. */
+  /** On a low screen, the bar of buttons at the window's edge would cover the sentence, or the picture beside it. */
   function uncoverSentence() {
     const [sentence, picture] = [player.sentences[player.step], player.picture].map((part) => part.getBoundingClientRect());
     const edge = innerHeight - player.controls.offsetHeight;
-    const covered = Math.max(sentence.bottom - edge, Math.min(picture.top, picture.bottom - (ask ? edge : innerHeight)));
+    const covered = Math.max(sentence.bottom - edge, Math.min(picture.top, picture.bottom - edge));
     if (covered > 0) scrollBy(0, covered);
   }
 
   /** Scrolls the page's header away if the scene needs its space. On a very low screen, the words matter most. */
   function bringIntoSight() {
+    container.style.scrollMarginBottom = `${player.controls.offsetHeight}px`;
     container.scrollIntoView({ block: container.offsetHeight + player.controls.offsetHeight > innerHeight ? "end" : "nearest" });
   }
 
@@ -87,7 +88,7 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
     onResize: () => (ask && player.step > 0 ? bringIntoSight() : uncoverSentence()),
     onNext: () => (player.isAtEnd ? location.assign(following.address) : goForward()),
   });
-  container.classList.toggle("asks", Boolean(ask));
+  player.controls.classList.add("bottom-bar");
   player.question.classList.toggle("untold", !isAnswered);
   ask?.(player.question, ({ isRight, isRestored }) => {
     isAnswered = true;
@@ -100,7 +101,6 @@ export function showScene(container, scene, { isAnswered, ask, onEnd, following 
   addEventListener("keydown", onKey);
   return () => {
     removeEventListener("keydown", onKey);
-    container.classList.remove("asks");
     container.replaceChildren();
   };
 }

@@ -94,6 +94,7 @@ export class Game {
       this.#setAdvised(false);
       if (previous) this.#board.show(withNumbers(previous.frame, setting.numbers));
       this.#show(moves, position, animate, setting.remark);
+      this.#root.style.minHeight = "";
     });
     this.#queue = started.catch(() => {}); // the caller gets the error
     return started;
@@ -165,6 +166,7 @@ export class Game {
     const { status, hint } = position;
     const frame = withNumbers(position.frame, this.#setting?.numbers);
     [this.moves, this.position] = [moves, position];
+    this.#root.style.minHeight = `${this.#root.offsetHeight}px`; // a smaller board must not pull Undo away
     this.#root.dataset.status = status;
     this.#undo.ariaDisabled = this.#reset.ariaDisabled = `${moves.length === 0}`;
     this.#hint.ariaDisabled = `${status === "won"}`;

@@ -118,7 +118,9 @@ function showSolved(title) {
   byId("level").classList.add("is-solved");
   if (isOpening) return;
   byId("solved-title").focus({ preventScroll: true });
-  if (byId("solved-title").getBoundingClientRect().top > innerHeight * 0.8) byId("solved").scrollIntoView({ block: "nearest" });
+  // In a narrow window the card follows the board, and the controls stay at the window's edge while the page scrolls.
+  if (matchMedia("(max-width: 899px)").matches) byId("game").querySelector(".board")?.scrollIntoView();
+  if (byId("solved-title").getBoundingClientRect().top > innerHeight * 0.7) byId("solved").scrollIntoView({ block: "nearest" });
 }
 
 function hideSolved() {
@@ -187,7 +189,6 @@ byId("open-more").onclick = () => {
 byId("close-more").onclick = () => more.close();
 byId("save").onclick = save;
 byId("compare").onclick = () => begin("correct", game.moves, true);
-byId("again").onclick = () => begin(variant, []);
 r.onchange = w.onchange = () => begin(`${r.value},${w.value}`, []);
 
 showTexts();

@@ -56,16 +56,25 @@ function isRight(example) {
 
 /**
  * @param {Example} example
- * @param {string[] | null} guess null makes the example unanswered again
+ * @param {string[]} guess
  */
 function answer(example, guess) {
-  saveAnswer(`models/${example.id}`, guess && guess.join(","));
-  history.replaceState(null, "");
+  saveAnswer(`models/${example.id}`, guess.join(","));
   // The chapter stays done when a later release adds an example to it.
   const done = readProgress("models", "predict").done || examples.every(guessFor);
   saveProgress("models", "predict", { done, score: examples.filter(isRight).length, total: examples.length });
+  showAnew(example, null);
+}
+
+/**
+ * The browser's history keeps an unfinished attempt over a reload, and over a visit to another page.
+ * @param {Example} example
+ * @param {{ticked: string[], isRetry: boolean} | null} attempt a retry hides the stored answer until it replaces that answer
+ */
+function showAnew(example, attempt) {
+  history.replaceState(attempt, "");
   show(example);
-  byId(guess ? "score" : "example-title").focus({ preventScroll: true });
+  byId(attempt ? "example-title" : "score").focus({ preventScroll: true });
   byId("example").scrollIntoView();
 }
 
@@ -95,7 +104,7 @@ function feedback(example, onWitness) {
     return right.includes(model) ? ["good", `✓ Right: it is ${verdict}`] : ["bad", `✗ Not right: it is ${verdict}`];
   };
   const again = element("button", { type: "button", id: "again" }, "Try again");
-  again.onclick = () => answer(example, null);
+  again.onclick = () => showAnew(example, { ticked: [], isRetry: true });
   const following = examples[examples.indexOf(example) + 1];
   return [
     element(
@@ -109,7 +118,7 @@ function feedback(example, onWitness) {
       again,
     ),
     element(
-      "div", { class: "example-controls" },
+      "div", { class: "example-controls bottom-bar" },
       following
         ? element("a", { id: "next-example", class: "button primary", href: `#${following.id}` }, "Next example")
         : element("a", { class: "button primary", href: "judge.html" }, "Write your own history"),
@@ -141,7 +150,7 @@ function showOrigin({ level, isOwn }) {
 /** @param {Example} example */
 function show(example) {
   const diagram = historyDiagram(example.report);
-  const isAnswered = guessFor(example) !== null;
+  const isAnswered = guessFor(example) !== null && !history.state?.isRetry;
   onPage = { example, guess: guessFor(example)?.join() };
   history.replaceState(history.state, "", `#${example.id}`); // Back must return to this example, even after it has been answered
   showLinks(example);
@@ -163,7 +172,7 @@ function show(example) {
   form.onsubmit = (event) => {
     event.preventDefault();
     // An answer that another tab has stored meanwhile stays.
-    answer(example, guessFor(example) ?? new FormData(form).getAll("model").map(String));
+    answer(example, (history.state?.isRetry ? null : guessFor(example)) ?? new FormData(form).getAll("model").map(String));
   };
 }
 
@@ -173,8 +182,7 @@ function showAddressed() {
 }
 
 showPart("models", "predict");
-// The browser's history keeps the ticks of an unfinished answer over a reload, and over a visit to another page.
-form.addEventListener("change", () => history.replaceState({ ticked: new FormData(form).getAll("model") }, ""));
+form.addEventListener("change", () => history.replaceState({ ...history.state, ticked: new FormData(form).getAll("model") }, ""));
 byId("definitions").append(...Object.values(MODELS).flatMap(({ title, rule }) => [element("dt", {}, title), element("dd", {}, rule)]));
 download(new URL("models.json", import.meta.url), (response) => response.json()).then((downloaded) => {
   const all = /** @type {Example[]} */ (downloaded).map(withOwnHistory);

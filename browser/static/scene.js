@@ -16,18 +16,11 @@ const NOTATION = /\b[WR]\(\w+\)/;
 const FADE_MS = 200;
 
 /**
- * Creates a sentence's paragraph, with one element for each clause. Words between two pairs of asterisks are bold.
+ * Creates a sentence's paragraph. Words between two pairs of asterisks are bold.
  * @param {string} sentence
  */
 function paragraph(sentence) {
-  const clauses = [element("span")];
-  sentence.split("**").forEach((text, index) => {
-    if (index % 2) return clauses[clauses.length - 1].append(element("b", {}, text));
-    const [first, ...others] = text.replace(/[.,:]”? (?![^(]*\))/g, "$&\n").split("\n");
-    clauses[clauses.length - 1].append(...coloured(first));
-    clauses.push(...others.map((clause) => element("span", {}, ...coloured(clause))));
-  });
-  return element("p", {}, ...clauses);
+  return element("p", {}, ...sentence.split("**").flatMap((text, index) => (index % 2 ? [element("b", {}, text)] : coloured(text))));
 }
 
 /** Shows one step of a scene at a time. Nothing moves unless `go` is called, or the reader presses a button. */
@@ -55,7 +48,7 @@ export class ScenePlayer {
     /** The place for a question, between the sentence and the buttons. */
     this.question = element("div", { class: "scene-question" });
     this.back = element("button", { type: "button", class: "scene-back", "data-repeats": "" }, "Back");
-    this.next = element("button", { type: "button", class: "scene-next primary" }, "Next");
+    this.next = element("button", { type: "button", class: "scene-next primary", "data-control": "next" }, "Next");
     this.counter = element("span", { class: "scene-counter muted" });
     this.controls = element("div", { class: "scene-controls" }, this.back, this.counter, this.next);
     const sentences = element("div", { class: "scene-sentences", "aria-hidden": "true" }, ...this.sentences);
@@ -87,14 +80,12 @@ export class ScenePlayer {
     return this.board.show(withNumbers(frame, numbers), { animate });
   }
 
-  /** Spreads the sentence's clauses over the movement, so that the sentence does not tell its end in advance. */
-  #revealClauses() {
+  /** A sentence describes the picture at the end of its step, so it appears when the movement has ended. */
+  #revealSentence() {
+    const sentence = this.sentences[this.step];
     const ends = this.picture.getAnimations({ subtree: true }).map(({ effect }) => Number(effect?.getComputedTiming().endTime));
-    const [lastDelay, [, ...later]] = [Math.max(0, ...ends) - 2 * FADE_MS, this.sentences[this.step].children];
-    for (const animation of this.sentences[this.step].getAnimations({ subtree: true })) animation.cancel();
-    if (lastDelay <= 0) return;
-    later.forEach((clause, index) =>
-      clause.animate({ opacity: [0, 1] }, { delay: lastDelay * (index + 1) / later.length, duration: FADE_MS, fill: "backwards" }));
+    for (const animation of sentence.getAnimations()) animation.cancel();
+    if (ends.length) sentence.animate({ opacity: [0, 1] }, { delay: Math.max(...ends) - FADE_MS, duration: FADE_MS, fill: "backwards" });
   }
 
   /** Gives the clients' row and the picture their greatest heights, so that the replicas and the buttons stay in their place. */
@@ -134,7 +125,7 @@ export class ScenePlayer {
     this.next.toggleAttribute("data-repeats", !this.isAtEnd); // at the end, it leaves the scene
     this.onStep(); // before the board is measured, because a question changes its height
     const movement = this.#draw(step, animate);
-    this.#revealClauses();
+    this.#revealSentence();
     return movement;
   }
 }

@@ -211,16 +211,28 @@ def test_the_chosen_answer_says_whether_it_is_right_and_nothing_more(right, labe
     assert not page.locator(f"{STEP} .feedback").is_visible()
 
 
-def test_the_end_of_a_sentence_waits_for_the_movement(page, site):
+# Steps through a scene. Returns the sentences that can be seen just before a card of their step changes.
+EARLY_SENTENCES = """() => {
+  const scene = document.querySelector("section:not([hidden]) .scene");
+  return [...scene.querySelectorAll(".scene-sentences p")].slice(1).flatMap((sentence) => {
+    scene.querySelector(".scene-next").click();
+    const covers = [...scene.querySelectorAll(".overlay > .node")].flatMap((cover) => cover.getAnimations());
+    const changeMs = Math.max(...covers.map(({ effect }) => effect.getTiming().delay));
+    if (!covers.length) return [];
+    for (const animation of sentence.getAnimations()) animation.currentTime = changeMs - 1;
+    return getComputedStyle(sentence).opacity === "0" ? [] : [sentence.textContent];
+  });
+}"""
+
+
+@pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
+def test_a_sentence_waits_until_the_picture_shows_it(chapter, page, site):
     page.emulate_media(reduced_motion="no-preference")
-    page.goto(f"{site}/quorum-watch.html#step-three-of-five-are-enough")
-    page.locator(".scene-picture[style]").wait_for()
-    opacities = page.evaluate("""() => {
-      document.querySelector(".scene-next").click();
-      const clauses = document.querySelector(".scene-sentences .current").children;
-      return [...clauses].map((clause) => getComputedStyle(clause).opacity);
-    }""")
-    assert (opacities[0], opacities[-1]) == ("1", "0")
+    page.goto(f"{site}/{chapter}-watch.html")
+    for step in steps_of(page):
+        page.evaluate("id => location.hash = id", step["id"])
+        page.locator(f"#{step['id']} .scene-picture[style]").wait_for()
+        assert page.evaluate(EARLY_SENTENCES) == []
 
 
 @pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])

@@ -1,5 +1,7 @@
 """These tests check that a deliberate click on the site counts, and that a double click counts once."""
 
+import json
+
 import pytest
 
 from tests.browser.pages import block_python, open_context
@@ -182,3 +184,91 @@ def test_a_dialog_does_not_confirm_where_it_was_opened(page, site):
     pointer.aim("#start-over").click()
     assert page.locator("dialog").is_visible()
     assert not pointer.is_over("dialog .primary")
+
+
+SIZES = pytest.mark.parametrize("size", [(1280, 800), (375, 553)], ids=str)
+
+
+def resized(page, size):
+    page.set_viewport_size({"width": size[0], "height": size[1]})
+    page.emulate_media(reduced_motion="reduce")
+    return block_python(page)
+
+
+@SIZES
+def test_a_resting_mouse_leads_through_all_answered_examples(size, page, site, built_site):
+    ids = [example["id"] for example in json.loads((built_site / "tab" / "models.json").read_bytes())]
+    answers = {f"progress:/site/:answer/models/{name}": "causal" for name in ids}
+    resized(page, size).goto(f"{site}/licences.txt")
+    page.evaluate("items => Object.assign(localStorage, items)", answers)
+    page.goto(f"{site}/models.html")
+    pointer = Pointer(page).aim("#next-example")
+    for number in range(2, len(ids) + 1):
+        assert pointer.is_over("#next-example")
+        pointer.click(350)
+        page.locator("#example-group", has_text=f"Example {number} of").wait_for()
+    pointer.click(350)  # "Write your own history" has taken the place
+    assert page.evaluate("[location.hash, {...localStorage}]") == [f"#{ids[-1]}", answers]
+
+
+@SIZES
+@pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
+def test_a_resting_mouse_leads_through_every_scene_of_watch(chapter, size, page, site):
+    resized(page, size).goto(f"{site}/{chapter}-watch.html")
+    pointer = Pointer(page).aim(".scene-next")
+    for step in steps_of(page):
+        scene = page.locator(f"#{step['id']} .scene:has(.scene-picture[style])")
+        for number in range(len(step["scene"]["steps"])):
+            assert (scene.get_attribute("data-step"), pointer.is_over(".scene-next")) == (str(number), True)
+            pointer.click(350)
+    page.wait_for_url(f"**/{chapter}-predict.html*")
+
+
+@pytest.mark.parametrize("size", [(1280, 800), (768, 1024), (375, 553)], ids=str)
+@pytest.mark.parametrize("level", ["stale-replica", "old-primary", "overlap&r=1&w=2", "answer-first"])
+def test_a_resting_mouse_undoes_a_won_level(level, size, page, site):
+    resized(page, size).goto(f"{site}/game.html?level={level}")
+    page.locator("#game[data-status]").wait_for()
+    addresses, hint = [], page.get_by_role("button", name="Hint")
+    hint.dispatch_event("click")
+    while page.locator("#game").get_attribute("data-status") != "won":
+        addresses.append(page.url)
+        hint.dispatch_event("click")
+        page.keyboard.press("Enter")  # Hint has moved the focus to the next move
+        page.wait_for_url(lambda url: url != addresses[-1])
+    page.locator("#solved").wait_for()
+    page.evaluate("scrollTo(0, innerWidth < 900 ? scrollY : 0)")  # a marked move may have scrolled the page
+    pointer = Pointer(page).aim("[data-repeats]")
+    for address in reversed(addresses):
+        assert pointer.is_over("[data-repeats]")
+        pointer.click(350)
+        page.wait_for_url(lambda url, address=address: url == address)
+
+
+@SIZES
+@pytest.mark.parametrize(
+    ("game", "delivered", "neighbour"),
+    [
+        ("own-write&moves=A+writes+blue+at+1", "1 -> 2", "1 -> 3"),
+        ("answer-first", "1 -> 2", "1 -> 3"),
+        ("overlap&r=1&w=2&moves=A+%3C-%3E+1,A+%3C-%3E+2,B+reads", "A <-> 3", "B <-> 1"),
+    ],
+)
+def test_a_message_stays_in_place_when_another_is_delivered(game, delivered, neighbour, size, page, site):
+    resized(page, size).goto(f"{site}/game.html?level={game}")
+    pointer = Pointer(page).aim(f'[data-move="{neighbour}"]')
+    page.locator(f'[data-move="{delivered}"]').dispatch_event("click")
+    page.locator(f'[data-move="{delivered}"]').wait_for(state="detached")
+    assert pointer.is_over(f'[data-move="{neighbour}"]')
+
+
+@pytest.mark.parametrize(("after_ms", "moves"), [(450, 3), (550, 4)])
+@pytest.mark.parametrize("touch", [False, True], ids=["mouse", "finger"])
+def test_a_move_that_takes_the_place_of_another_is_not_played_at_once(touch, after_ms, moves, phone, site):
+    phone.goto(f"{site}/game.html?level=old-primary&moves=isolate+P%3B+expire+P,B+writes+blue")
+    pointer = Pointer(phone, touch=touch).aim('[data-move="rejoin P"]').click()
+    phone.wait_for_url("**rejoin*")
+    assert pointer.is_over('[data-move="P reads blue"]')
+    pointer.click(after_ms)
+    phone.evaluate("new Promise((later) => requestAnimationFrame(() => requestAnimationFrame(later)))")
+    assert len(phone.url.split(",")) == moves

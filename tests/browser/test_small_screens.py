@@ -70,6 +70,25 @@ def test_a_question_is_in_sight_with_its_picture_and_all_answers(chapter, size, 
         assert page.locator(".scene-picture, .answer").evaluate_all(HIDDEN) == [], step["id"]
 
 
+@pytest.mark.parametrize("chapter", ["primary-backup", "causal"])
+def test_the_buttons_cover_no_answer_on_the_smallest_phone(chapter, page, site):
+    page.set_viewport_size({"width": 320, "height": 568})
+    page.goto(f"{site}/{chapter}-predict.html")
+    for step in steps_of(page):
+        page.evaluate("id => location.hash = id", step["id"])
+        page.locator(f"#{step['id']} .scene-picture[style]").wait_for()
+        for _ in range(step["scene"]["pause"]):
+            page.keyboard.press("ArrowRight")
+        assert page.locator(".answer").evaluate_all(HIDDEN) == [], step["id"]
+
+
+def test_the_smallest_quorums_fit_on_the_smallest_phone(page, site):
+    page.set_viewport_size({"width": 320, "height": 568})
+    page.goto(f"{site}/game.html?level=overlap&r=1&w=1")
+    page.locator("#game[data-status]").wait_for()
+    assert page.evaluate("document.documentElement.scrollWidth") == 320
+
+
 def test_check_my_answer_comes_after_the_last_choice(page, site):
     page.set_viewport_size({"width": 375, "height": 553})
     page.goto(f"{site}/models.html")

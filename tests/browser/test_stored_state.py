@@ -55,9 +55,24 @@ def test_an_example_shows_the_stored_answer_when_its_page_returns_from_the_cache
     page.goto(f"{site}/models.html")
     page.locator("#guess button").click()
     score, answered = page.locator("#score").text_content(), stored(page)
-    page.locator("#again").click()
+    page.evaluate("localStorage.clear()")
+    page.reload()
+    page.locator("#guess:visible").wait_for()
     page.evaluate(RETURN_FROM_CACHE, answered)
     assert page.locator("#score:visible").text_content() == score
+
+
+def test_try_again_keeps_the_answer_until_a_new_one_is_checked(page, site):
+    page.goto(f"{site}/models.html#late-update")
+    page.locator("#guess button").click()
+    answered = stored(page)
+    page.locator("#again").click()
+    page.locator("input[value=causal]").check()
+    page.reload()
+    page.locator("#guess:visible").wait_for()
+    assert stored(page) == answered
+    page.locator("#guess button").click()
+    assert stored(page)["progress:/site/:answer/models/late-update"] == "causal"
 
 
 def test_back_returns_to_an_example_that_was_opened_without_an_address(page, site):
