@@ -1,10 +1,12 @@
 """This module finds what the top-level statements of a Python file define and use, and where they stand."""
 
 import ast
+import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from symtable import SymbolTable, symtable
 
+_COMMENT = re.compile(rb"\s*#(?!.*\bcoding[:=])")  # the declaration of an encoding belongs to the whole file
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 _SCOPES = Definition | ast.Lambda | ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 
@@ -21,10 +23,10 @@ class Statement:
         self.node = node
         first = min(one.lineno for one in (node, *getattr(node, "decorator_list", ()))) - 1
         end = node.end_lineno or node.lineno
-        while first > previous_end and source[first - 1].lstrip().startswith(b"#"):
+        while first > previous_end and _COMMENT.match(source[first - 1]):
             first -= 1
         for index, line in enumerate(source[end:], end):
-            if line.lstrip().startswith(b"#") and (index == end or line[:1].isspace()):
+            if _COMMENT.match(line) and (index == end or line[:1].isspace()):
                 end = index + 1  # an indented comment is still in the body
             elif line.strip():
                 break

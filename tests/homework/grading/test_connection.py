@@ -101,14 +101,15 @@ USES = {
 def connect(request, small_module):
     """Provide a function that imports a protocol with a solution, in the grader's copy or in a handout."""
 
-    def imported(rules, solution):
+    def imported(rules, solution, head="", **saving):
         small_module.write()
         protocol, file = Path("small_rules.py"), Path("small.py").resolve()
-        protocol.write_text(f"{GIVEN}{REFERENCE}{rules}\nclass Late(Exception): pass", encoding="utf-8")
+        text = f"{head}{GIVEN}{REFERENCE}{rules}\nclass Late(Exception): pass"
+        protocol.write_text(text, **{"encoding": "utf-8"} | saving)
         file.write_text(solution, encoding="utf-8")
         if request.param == "handout":
             remove_reference("small", ASSIGNED, protocol, Path("small_cases.py"))
-            assert "SECRET" not in protocol.read_text("utf-8")
+            assert b"SECRET" not in protocol.read_bytes()
         else:
             protocol.write_bytes(
                 connected_source(protocol.read_bytes(), "small", ASSIGNED, {"file": str(file)})
@@ -130,6 +131,13 @@ def test_several_uses_get_a_solution_that_imports_them(connect, seed):
     connect(rules, SOLUTION.format(imported="*"))
     solution = sys.modules["homework.small"]
     assert {getattr(solution, f"use{number}")() for number in range(12)} == {"own"}
+
+
+@pytest.mark.parametrize(("head", "encoding"), [("", "utf-8-sig"), ("# coding: cp1252", "cp1252")])
+def test_the_protocol_may_be_saved_on_windows(connect, head, encoding):
+    solution = SOLUTION.format(imported="Base, Late")
+    protocol = connect("TEXT = pick() + 'é'", solution, head, encoding=encoding, newline="\r\n")
+    assert protocol.TEXT == "owné"
 
 
 def test_a_solution_can_try_a_given_helper_while_it_is_loaded(connect):

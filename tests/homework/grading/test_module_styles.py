@@ -36,6 +36,18 @@ def test_a_given_helper_may_call_the_assigned_functions(small_module, change):
     assert small_module.statuses(USES_HELPERS) == PASSED
 
 
+@pytest.mark.parametrize("change", [lambda: None, hand_out], ids=["clone", "handout"])
+def test_a_given_helper_may_call_a_function_that_has_an_adapter(small_module, change):
+    rules = "def double(x, by): return by * x\ndef twice(x): return double(double(x, 2), 2)\n"
+    adapters = "from homework import small\nfrom homework.small import quadruple\n"
+    table = "REFERENCE = dict(double=lambda x: 2 * x, quadruple=lambda x: 4 * x)"
+    starter = "from small_rules import twice\n"
+    small_module.write(table, rules, starter, f"{adapters}def double(x, by): return small.double(x)")
+    change()
+    solution = f"{starter}def double(x): return 2 * x\ndef quadruple(x): return twice(x)"
+    assert small_module.statuses(solution) == PASSED
+
+
 @pytest.mark.parametrize("result", ["twice(x) // 2", "cheat(x)", "small_rules.double(x)"])
 def test_a_function_that_the_reference_computes_earns_nothing(small_module, result):
     small_module.write(rules=HELPERS)
