@@ -10,6 +10,7 @@ from pathlib import Path
 from app.errors import BadSettingError
 from app.project.simulation_errors import PreparationError
 from app.project.toml_files import TomlError
+from homework.grading.module_error import ModuleError
 from lab.patched_copies import PatchError
 
 MINIMUM_NODE = 18  # "engines" in the package.json of both Pyodide and esbuild
@@ -26,6 +27,8 @@ def try_build(build: Callable[[], None]) -> str | None:
     except subprocess.CalledProcessError as error:
         program = "pip" if "pip" in error.cmd else Path(error.cmd[0]).name
         return f"{program} failed with exit status {error.returncode}; see its message above"
+    except ModuleError as error:
+        return f"{error}. {error.remedy}".removesuffix(".")
     except (BuildError, BadSettingError, PreparationError, TomlError, OSError) as error:
         return str(error)
     except PatchError as error:

@@ -63,10 +63,10 @@ def test_a_finished_build_says_how_to_open_the_site(old_site, monkeypatch, capsy
 
 def test_a_faulty_course_module_stops_the_build_with_one_line(monkeypatch):
     def refuse(name):
-        raise ModuleError(f"{name} needs a file that is not published", "list that file")
+        raise ModuleError(f"{name} needs a file that is not published", "List that file")
 
     monkeypatch.setattr(site, "check_module", refuse)
-    assert "is not published" in output_folder.try_build(site.check_assignments)
+    assert "published. List that file" in output_folder.try_build(site.check_assignments)
 
 
 def test_a_failed_build_leaves_the_old_site(old_site, monkeypatch, capsys):
