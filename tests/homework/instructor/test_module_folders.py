@@ -121,11 +121,13 @@ def test_a_module_that_computes_the_path_of_its_data_is_refused(module, run, tmp
     assert "names.txt" in process.stderr
 
 
-def test_a_backup_of_test_cases_is_no_assignment_of_the_handout(top, run, tmp_path):
+def test_a_backup_of_test_cases_stops_the_handout(top, run, tmp_path):
     shutil.copyfile(top / "homework/grading/quorum_cases.py", top / "homework/grading/old_quorum_cases.py")
 
-    assert run("homework", "handout", tmp_path / "out").returncode == 0
-    assert (tmp_path / "out" / "homework" / "quorum.py").is_file()
+    process = run("homework", "handout", tmp_path / "out")
+
+    assert (process.returncode, (tmp_path / "out").exists()) == (2, False)
+    assert "would lack homework/grading/old_quorum_cases.py" in process.stderr
 
 
 def test_two_modules_can_have_files_of_the_same_name(module, run, tmp_path):
