@@ -64,6 +64,7 @@ class ForkServer:
             )
             on_error.pop_all()
         self._socket: Any = greenio.GreenSocket(ours)
+        self._has_forked = False
 
     @property
     def is_running(self) -> bool:
@@ -81,6 +82,7 @@ class ForkServer:
             JobProcessLost: The server has died or does not respond.
             OSError: The machine lacks a resource.
         """
+        self._has_forked = True
         # macOS loses a descriptor that is closed before it has arrived, so theirs stay open until the reply.
         with ExitStack() as theirs, ExitStack() as on_error:
             folder = tempfile.mkdtemp(prefix="job-")
@@ -99,6 +101,17 @@ class ForkServer:
 
     def kill(self) -> None:
         """Kill the server. End its job process first."""
+        try:
+            if (
+                self._has_forked
+            ):  # it may still be cleaning up for another green thread, and then exits by itself
+                with suppress(OSError):
+                    self._socket.shutdown(socket.SHUT_RDWR)
+                self._wait()
+        finally:
+            self._kill_at_once()
+
+    def _kill_at_once(self) -> None:
         with suppress(PermissionError):  # macOS reports this for a process that has just exited
             self._process.kill()
         try:
@@ -112,7 +125,7 @@ class ForkServer:
                 return message_framing.receive(self._socket, _MAX_REPLY_BYTES)
         except OSError, EOFError:
             self._wait()
-            self.kill()
+            self._kill_at_once()
             raise JobProcessLost(
                 f"the job's process {_describe(self._process.poll())} at its start"
             ) from None

@@ -8,6 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import eventlet
 import pytest
 
 from app import jobs
@@ -144,6 +145,17 @@ def test_stop_ends_a_child_of_the_job(process, upload, options):
     )
     process.stop()
     eventually(lambda: not is_alive(made["pid"]))
+
+
+def test_stop_lets_the_server_finish_a_clean_up_that_another_thread_has_begun(process, upload):
+    made = upload(POOL.format("forkserver"))
+    ending = eventlet.spawn(process._end_child)
+    eventlet.sleep()
+
+    process.stop()
+
+    ending.wait()
+    assert remains(made) == []
 
 
 @pytest.mark.parametrize("then", ["", "import ctypes; ctypes.PyDLL(None).sleep(90)"], ids=["idle", "busy"])

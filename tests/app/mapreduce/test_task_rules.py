@@ -166,6 +166,17 @@ def test_an_unreadable_plan_is_not_stored_and_fails_its_job(about, phases):
         Planner(Mock(), WORDCOUNT, None, new).plan()
 
 
+def test_a_job_that_restarts_after_an_edit_keeps_its_chunk_size():
+    stored = Plan(chunk_size=7, extension="", phases=["counts"], pieces=[(0, 1, 0)], about={}, input=None)
+    made = SplitResult(extension="", phases=["counts"], pieces=[(0, 1, 0)], about={}, in_source=True)
+    resources = Mock(read=lambda _: stored.to_bytes(), chunk_size=lambda: 1024)
+    planning = Planner(resources, WORDCOUNT, Mock(code="before"), None)
+    planning._split = lambda chunk_size: (chunk_size, made, None, code_digest("wordcount"))
+    planning.input_path = Mock()
+
+    assert planning.plan().chunk_size == 7
+
+
 def test_a_plan_stored_without_a_reply_is_not_credited_to_older_code(monkeypatch):
     """The job's file was edited, and the edit was then reverted."""
     planning = Planner(Mock(), WORDCOUNT, SimpleNamespace(code="before", last_offer=lambda: None), None)
