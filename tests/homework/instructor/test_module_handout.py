@@ -142,6 +142,43 @@ def test_a_name_that_another_file_imports_is_kept(stripped, demo):
     assert "SECRET = 7" in protocol
 
 
+@pytest.mark.parametrize(
+    ("imports", "prefix"), [("from shared import given, solve", ""), ("import shared", "shared.")]
+)
+def test_a_shared_file_loses_what_only_the_reference_needs(stripped, tmp_path, imports, prefix):
+    shared = "def _step(): return 'SECRET'\n# SECRET\ndef solve(): return _step()\ndef given(): return 7\n"
+    protocol = f"{imports}\ndef decide(): return {prefix}solve()\ndef other(): return {prefix}given()\n"
+
+    stripped(protocol, shared=shared)
+
+    assert "SECRET" not in (tmp_path / "shared.py").read_text("utf-8")
+    assert python("-c", f"{imports}; print({prefix}given())", cwd=tmp_path).stdout == "7\n"
+
+
+def test_a_private_method_that_only_the_reference_calls_is_removed(stripped):
+    methods = (
+        "    # SECRET\n    def _solve(self):\n        return 'SECRET'\n    def add(self): return 'GIVEN'\n"
+    )
+    protocol, _ = stripped(
+        f"class Book:\n{methods}def decide(book): return book._solve(), book.add()\ndef other(): Book()\n"
+    )
+    assert ("SECRET" in protocol, "GIVEN" in protocol) == (False, True)
+
+
+@pytest.mark.parametrize(("other", "stays"), [("", False), ("def other(): return STEPS\n", True)])
+def test_a_registered_helper_goes_with_its_table(stripped, other, stays):
+    table = (
+        "STEPS = []\ndef step(function):\n    STEPS.append(function)\n@step\ndef first(): return 'SECRET'\n"
+    )
+    protocol, _ = stripped(f"{table}def decide(): return STEPS[0]()\n{other}")
+    assert ("SECRET" in protocol) == stays
+
+
+def test_a_starter_file_that_offers_a_removed_helper_is_refused(stripped):
+    with pytest.raises(BadSettingError, match="from rules import taken"):
+        stripped("def taken(): pass\ndef decide(): taken()\n", bank="import rules  # you may use taken\n")
+
+
 def test_the_table_of_references_and_its_functions_are_removed(stripped):
     cases = "def _right(): return 7\nREFERENCE = {}\nREFERENCE['decide'] = _right\nFUNCTIONS = ()\n"
     assert stripped("def decide(): pass\n", cases)[1].split() == [
