@@ -23,7 +23,7 @@ from app.demo.tours import (
     quorum_tour,
 )
 from app.demo.workload import summarize_outcomes
-from app.errors import InDoubt
+from app.errors import InDoubt, TooFewReplicas
 from app.lesson.questions import QUESTIONS
 from tests.app.demo.playing import DEMOS, run_simulated
 
@@ -361,3 +361,12 @@ def test_the_naive_primary_waits_as_long_as_the_first_act_says(default_run):
     run = default_run("medium")
     match = re.search(r"waits up to (\d) s", run.said_in(1))
     assert f"After {match[1]}.0 s" in run.said_in(2)
+
+
+def test_half_a_write_is_refused_if_no_replica_responds(monkeypatch):
+    monkeypatch.setattr(quorum_replicas, "HostedReplicas", MagicMock())
+    replicas = MagicMock(quorum=Quorum())
+    replicas.stage.write = lambda *arguments: arguments[-1]()
+
+    with pytest.raises(TooFewReplicas):
+        ReplicaSet.half_a_write(replicas, "pink", 3)

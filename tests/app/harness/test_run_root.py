@@ -75,8 +75,10 @@ def test_a_run_removes_only_the_marked_roots_of_killed_runs(place, monkeypatch, 
 
 
 @pytest.mark.parametrize("cast", [(), ("worker-1",)])
-def test_a_root_is_marked_from_its_creation(place, cast):
+def test_a_run_marks_its_root(place, cast):
     client = place.client()
     run = RunRoot(client, "test", cast)
-    run._make_root(zk.Deadline(20))
-    assert client.get(run.chroot)[0] == b"root of a run"
+    run.open()
+    data, _ = client.get(run.chroot)
+    run.close()
+    assert data == b"root of a run"
