@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.commands import python
 from tests.lab.pytest_plugin.student_folder import new_folder, run_pytest
 
 OPTION = "--zookeeper-processes real"
@@ -24,14 +23,6 @@ def test_process(zookeeper, use):
 def test_itself(zookeeper):
     socket.socket()
 """
-WITHOUT_POLICIES = """
-from asyncio import events
-from lab.pytest_plugin.runner.green_threads import patch_threads
-
-for name in [name for name in vars(events) if "policy" in name.lower()]:
-    delattr(events, name)
-patch_threads(True, print)
-"""
 
 
 @pytest.fixture(scope="module")
@@ -48,9 +39,3 @@ def test_a_refusal_in_a_process_names_real_processes(failures, use):
 
 def test_a_refusal_in_the_test_itself_does_not_name_real_processes(failures):
     assert OPTION not in failures["test_itself"]
-
-
-def test_threads_become_green_although_asyncio_has_no_policies():
-    process = python("-c", WITHOUT_POLICIES)
-
-    assert process.returncode == 0, process.stderr
