@@ -123,7 +123,7 @@ def test_a_weak_tour_is_not_called_correct_and_asks_about_no_other_sizes(simulat
     assert {act.variant for act in split_acts(trace)} == {None}
     assert "Version with R + W ≤ N" in chapters_of(tmp_path / "page")[0].values()
     told = " ".join(step.text for scene in tell_scenes(trace, [2]) for step in scene.board.steps)
-    assert "returns green. It heard from replica 3, and saw no other value" in told
+    assert "returns green. It chose green when it had heard only from replica 3. It got blue from" in told
 
 
 @pytest.mark.parametrize(

@@ -192,16 +192,17 @@ def test_the_faults_have_the_same_effects_on_simulated_servers(folder, file):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "safeguard"),
+    ("name", "safeguard", "rest"),
     [
-        ("easy_eventual", ", version=stat.version"),
-        ("medium_primary_backup", ", suppress(NodeExistsError)"),
-        ("hard_quorum", ", version=copy.znode_version"),  # the tutorial's edit
+        ("easy_eventual", ", version=stat.version", ""),
+        ("medium_primary_backup", "suppress(NodeExistsError)", "suppress()"),
+        ("hard_quorum", ", version=copy.znode_version", ""),  # the tutorial's edit
     ],
 )
-def test_a_copied_test_finds_a_deleted_safeguard_in_its_script(folder, name, safeguard):
+def test_a_copied_test_finds_a_deleted_safeguard_in_its_script(folder, name, safeguard, rest):
     code = (ROOT / f"demo_{name}.py").read_text(encoding="utf-8")
-    (folder / f"demo_{name}.py").write_text(code.replace(safeguard, ""), encoding="utf-8")
+    assert code.count(safeguard) == 1
+    (folder / f"demo_{name}.py").write_text(code.replace(safeguard, rest), encoding="utf-8")
     test = shutil.copy(ROOT / f"tests/scripts/test_{name}.py", folder)
 
     first, *_, last = run_pytest(folder, test, "--zookeeper", "simulated", "-x").values()
