@@ -102,9 +102,8 @@ class ForkServer:
     def kill(self) -> None:
         """Kill the server. End its job process first."""
         try:
-            if (
-                self._has_forked
-            ):  # it may still be cleaning up for another green thread, and then exits by itself
+            # The server may still be cleaning up for another green thread. It then exits by itself.
+            if self._has_forked:
                 with suppress(OSError):
                     self._socket.shutdown(socket.SHUT_RDWR)
                 self._wait()

@@ -68,8 +68,9 @@ def _remove_definitions(assignment: str, names: Collection[str], protocol: Path,
     others = [file for file in protocol.parent.glob("*.py") if file != protocol]
     keep = {name for file in others for name in _imported_from(protocol.stem, _body(file)).values()}
     keep |= spelled_names(decorator for one in assigned for decorator in registrations(one, body))
+    named = keep | _used(body)
     for one in body:
-        if one not in assigned and not one.defined & {*keep, *_used(body)}:  # only a table can lead to it
+        if one not in assigned and not one.defined & named:  # only a table can lead to it
             reached = needed_for(spelled_names(registrations(one, body)), body)
             variables = [other for other in reached if isinstance(other.node, ast.Assign | ast.AnnAssign)]
             one.changed.update(*(other.defined for other in variables))
