@@ -90,23 +90,23 @@ class Cluster(WorkerCluster, Client):
             worker.send(signal.SIGCONT)
 
     def warm(self, workers):
-        """Run jobs until each of these workers has a job process. A worker's first job starts one."""
-        while not all(len(worker.descendants()) > 1 for worker in workers):
+        """Run jobs until each of these workers has a fork server. A worker's first job starts one."""
+        while not all(worker.descendants() for worker in workers):
             self.ended(self.stored(as_file(noise(50, 50))))
 
     @contextlib.contextmanager
     def holding(self, workers):
         """Pause these workers' job processes, so that the workers hold the tasks that they claim."""
         self.warm(workers)
-        stopped = [pid for worker in workers for pid in worker.descendants()]
-        for pid in stopped:
-            os.kill(pid, signal.SIGSTOP)
+        stopped = set()
         try:
+            # A server can replace its job process until it is paused itself.
+            while running := {pid for worker in workers for pid in worker.descendants()} - stopped:
+                stopped |= running
+                _signal_all(running, signal.SIGSTOP)
             yield
         finally:
-            for pid in stopped:
-                with contextlib.suppress(ProcessLookupError):  # it ended with its worker or its session
-                    os.kill(pid, signal.SIGCONT)
+            _signal_all(stopped, signal.SIGCONT)
 
     @contextlib.contextmanager
     def halted(self, data, phase, at_least=1):
@@ -177,6 +177,12 @@ class Cluster(WorkerCluster, Client):
 
 
 RECORD = {"ended", "history", "results"}  # what stays of a job that is done
+
+
+def _signal_all(pids, number):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):  # it ended with its upload, its worker or its session
+            os.kill(pid, number)
 
 
 @contextlib.contextmanager

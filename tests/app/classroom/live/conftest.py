@@ -22,12 +22,13 @@ def cluster_of_five(ensemble):
 
 @pytest.fixture(autouse=True)
 def healed(cluster_of_five):
-    """After each test, heal the faults that it has left and release the lesson."""
+    """After each test, heal the faults that it has left, stop its workload and release the lesson."""
     yield
     for worker in cluster_of_five.workers.all:
         order = {"pod": worker.pod, "fault": "heal", "page": PAGE}
         with suppress(httpx.TransportError):  # it was killed: the next test starts it again
             cluster_of_five.http.post(f"{worker.url}/faults/own", json=order)
+            cluster_of_five.http.post(f"{worker.url}/bench/load", json={"clients": 0})
             for step in (1, 0):  # only the master accepts this; another step discards the votes
                 free = {"page": PAGE, "step": step, "clicks": 0, "take": True, "leave": True}
                 cluster_of_five.http.post(f"{worker.url}/lesson", json=free)
