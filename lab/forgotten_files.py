@@ -1,18 +1,21 @@
 """This module finds the source files that lab/project_files.txt lacks. `make lint` runs it."""
 
+import re
 import sys
 from collections.abc import Collection
 
 from app.errors import BadSettingError
+from app.project.folders import TOP
 from lab.project_files import LIST, project_files, unlisted
 
 # Instructors keep solutions and course modules in the top folder, in homework itself and in docs/examples.
 _SOURCE_FOLDERS = ("app", "browser", "docs", "homework/grading", "homework/instructor", "k8s", "lab", "proof")
+_WAY_TO_FILES = re.compile(rb"""(?<![."])__file__|\bTOP\b|["']homework["'/]""")
 _MOST_NAMES = 5
 
 
 def require_complete(output: str, folders: Collection[str], assignments: Collection[str] = ()) -> None:
-    """Refuse an output that would leave out a file of its source folders, or an assignment's starter file.
+    """Refuse an output that would leave out a file of its source folders, or of one of its assignments.
 
     Args:
         output: The name of the output, such as "the handout".
@@ -22,13 +25,10 @@ def require_complete(output: str, folders: Collection[str], assignments: Collect
     Raises:
         BadSettingError: Such a file is neither listed nor one of the documented additions to the project.
     """
-    below, starters = (
-        tuple(f"{folder}/" for folder in folders),
-        {f"homework/{name}.py" for name in assignments},
-    )
-    candidates = {*_unlisted_sources(), *starters.intersection(unlisted(["homework"]))}
-    candidates = {name for name in candidates if name.startswith(below)}
-    if candidates and (names := sorted(candidates - project_files(folders, assignments).keys())):
+    below = tuple(f"{folder}/" for folder in folders)
+    candidates = {name for name in _unlisted_sources() if name.startswith(below)}
+    candidates.update(*map(_unlisted_parts, assignments))
+    if candidates and (names := sorted(candidates - project_files(modules=assignments).keys())):
         more = f" and {len(names) - _MOST_NAMES} more" if len(names) > _MOST_NAMES else ""
         raise BadSettingError(
             f"{output} would lack {', '.join(names[:_MOST_NAMES])}{more}: to publish a file, add its path to "
@@ -38,6 +38,14 @@ def require_complete(output: str, folders: Collection[str], assignments: Collect
 
 def _unlisted_sources() -> list[str]:
     return [name for name in unlisted(_SOURCE_FOLDERS) if not name.startswith("docs/examples/")]
+
+
+def _unlisted_parts(assignment: str) -> list[str]:
+    """Return a built-in assignment's unlisted files, with all data in homework if its code can find any."""
+    code = [*TOP.glob(f"homework/{assignment}.py"), *TOP.glob(f"homework/grading/{assignment}_*.py")]
+    finds_files = any(_WAY_TO_FILES.search(file.read_bytes()) for file in code)
+    names = unlisted(["homework"])
+    return [name for name in names if TOP / name in code or (finds_files and not name.endswith(".py"))]
 
 
 def main() -> int:

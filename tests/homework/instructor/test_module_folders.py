@@ -130,6 +130,19 @@ def test_a_backup_of_test_cases_stops_the_handout(top, run, tmp_path):
     assert "would lack homework/grading/old_quorum_cases.py" in process.stderr
 
 
+def test_collect_grades_nobody_without_the_data_of_edited_test_cases(top, run, tmp_path):
+    with (top / "homework/grading/quorum_cases.py").open("a", encoding="utf-8") as cases:
+        cases.write("from pathlib import Path\nLIMITS = Path(__file__).parent.parent / 'limits.json'\n")
+    (top / "homework/limits.json").touch()
+    (tmp_path / "class/ada").mkdir(parents=True)
+    shutil.copy(top / "homework/quorum.py", tmp_path / "class/ada")
+
+    process = run("homework", "collect", tmp_path / "class", "--only", "quorum", "--no-container")
+
+    assert process.returncode == 2
+    assert "would lack homework/limits.json" in process.stderr
+
+
 def test_two_modules_can_have_files_of_the_same_name(module, run, tmp_path):
     exam = module.with_name("exam")
     exam.mkdir()
