@@ -3,13 +3,18 @@
 import re
 import sys
 from collections.abc import Collection
+from pathlib import Path
 
 from app.errors import BadSettingError
 from app.project.folders import TOP
 from lab.project_files import LIST, project_files, unlisted
 
 # Instructors keep solutions and course modules in the top folder, in homework itself and in docs/examples.
-_SOURCE_FOLDERS = ("app", "browser", "docs", "homework/grading", "homework/instructor", "k8s", "lab", "proof")
+_SOURCE_FOLDERS = (
+    *("app", "browser", "docs", "homework/grading", "homework/instructor"),
+    *("k8s", "lab", "proof", "tests/scripts"),
+)
+_NO_SOURCES = ("docs/examples/", "tests/scripts/__init__.py", "tests/scripts/stories/")
 _WAY_TO_FILES = re.compile(rb"""(?<![."])__file__|\bTOP\b|["']homework["'/]""")
 _MOST_NAMES = 5
 
@@ -26,25 +31,30 @@ def require_complete(output: str, folders: Collection[str], assignments: Collect
         BadSettingError: Such a file is neither listed nor one of the documented additions to the project.
     """
     below = tuple(f"{folder}/" for folder in folders)
-    candidates = {name for name in _unlisted_sources() if name.startswith(below)}
-    candidates.update(*map(_unlisted_parts, assignments))
-    if candidates and (names := sorted(candidates - project_files(modules=assignments).keys())):
+    missing = {name for name in _unlisted_sources() if name.startswith(below)}
+    in_homework = unlisted(["homework"])
+    if not missing and not in_homework:
+        return
+    published = project_files(modules=assignments)
+    helpers = [published[name] for name in in_homework if name in published and name.endswith(".py")]
+    for assignment in assignments:
+        missing.update(_parts(assignment, in_homework, helpers))
+    if names := sorted(missing - published.keys()):
         more = f" and {len(names) - _MOST_NAMES} more" if len(names) > _MOST_NAMES else ""
         raise BadSettingError(
-            f"{output} would lack {', '.join(names[:_MOST_NAMES])}{more}: to publish a file, add its path to "
-            f"{LIST}. Move a private file or a backup out of the project"
+            f"{output} would lack {', '.join(names[:_MOST_NAMES])}{more}, which its code may need: move a "
+            f"private file or a backup out of the project. If students may see a file, add its path to {LIST}"
         )
 
 
 def _unlisted_sources() -> list[str]:
-    return [name for name in unlisted(_SOURCE_FOLDERS) if not name.startswith("docs/examples/")]
+    return [name for name in unlisted(_SOURCE_FOLDERS) if not name.startswith(_NO_SOURCES)]
 
 
-def _unlisted_parts(assignment: str) -> list[str]:
-    """Return a built-in assignment's unlisted files, with all data in homework if its code can find any."""
+def _parts(assignment: str, names: Collection[str], helpers: Collection[Path]) -> list[str]:
+    """Return those of these files that are a built-in assignment's code, or data that it can find."""
     code = [*TOP.glob(f"homework/{assignment}.py"), *TOP.glob(f"homework/grading/{assignment}_*.py")]
-    finds_files = any(_WAY_TO_FILES.search(file.read_bytes()) for file in code)
-    names = unlisted(["homework"])
+    finds_files = any(_WAY_TO_FILES.search(file.read_bytes()) for file in (*code, *helpers))
     return [name for name in names if TOP / name in code or (finds_files and not name.endswith(".py"))]
 
 

@@ -108,7 +108,18 @@ def test_data_that_edited_test_cases_can_find_is_refused(add, tmp_path, code):
     (tmp_path / cases).write_text(code, encoding="utf-8")
     (tmp_path / LIST).write_text(list_text([cases]), encoding="utf-8")
 
-    with pytest.raises(BadSettingError, match=r"lack homework/limits\.json:"):
+    with pytest.raises(BadSettingError, match=r"lack homework/limits\.json, which"):
+        forgotten_files.require_complete("the grader", (), ["quorum"])
+
+
+def test_data_that_a_helper_of_the_test_cases_can_find_is_refused(add, tmp_path):
+    cases = "homework/grading/quorum_cases.py"
+    add(cases, "homework/limits.json")
+    (tmp_path / cases).write_text("from homework.inputs import FILES", encoding="utf-8")
+    (tmp_path / "homework/inputs.py").write_text("FILES = Path(__file__).parent.glob('*')", encoding="utf-8")
+    (tmp_path / LIST).write_text(list_text([cases]), encoding="utf-8")
+
+    with pytest.raises(BadSettingError, match=r"lack homework/limits\.json, which"):
         forgotten_files.require_complete("the grader", (), ["quorum"])
 
 

@@ -1,5 +1,6 @@
 """These tests check that a module's copies, data files and place change neither a grade nor a handout."""
 
+import json
 import shutil
 import zipfile
 
@@ -141,6 +142,28 @@ def test_collect_grades_nobody_without_the_data_of_edited_test_cases(top, run, t
 
     assert process.returncode == 2
     assert "would lack homework/limits.json" in process.stderr
+
+
+def test_edited_test_cases_find_their_listed_data_in_a_handout(top, run, tmp_path):
+    with (top / "homework/grading/causal_cases.py").open("a", encoding="utf-8") as cases:
+        cases.write("Path(__file__).with_name('limits.json').read_bytes()\n")
+    (top / "homework/grading/limits.json").touch()
+    with (top / project_files.LIST).open("a", encoding="utf-8") as listed:
+        listed.write("homework/grading/limits.json\n")
+    assert run("homework", "handout", tmp_path / "out", "--only", "causal").returncode == 0
+
+    process = python("-m", "homework", "causal", "--json", cwd=tmp_path / "out", env=surroundings())
+
+    assert json.loads(process.stdout)["score"] == 0
+
+
+def test_a_forgotten_file_of_the_scripts_tests_stops_the_handout(top, run, tmp_path):
+    (top / "tests/scripts/conftest.py").touch()
+
+    process = run("homework", "handout", tmp_path / "out", "--only", "causal")
+
+    assert (process.returncode, (tmp_path / "out").exists()) == (2, False)
+    assert "would lack tests/scripts/conftest.py" in process.stderr
 
 
 def test_two_modules_can_have_files_of_the_same_name(module, run, tmp_path):

@@ -51,10 +51,7 @@ def test_regenerating_the_list_only_removes_deleted_files(tmp_path, monkeypatch)
     assert regenerated(tmp_path) == list_text(["app/kept.py", "rooms/*.csv"])
 
 
-@pytest.mark.parametrize(
-    "edited",
-    ["demo_hard_quorum.py", "tests/scripts/test_hard_quorum.py", "docs/examples/commit/two_phase_commit.py"],
-)
+@pytest.mark.parametrize("edited", ["demo_hard_quorum.py", "docs/examples/commit/two_phase_commit.py"])
 def test_an_edited_script_or_example_brings_its_new_helper_and_data(edited, tmp_path, monkeypatch):
     helper, data, private = (
         Path(edited).with_name(name).as_posix() for name in ("names.py", "a.json", "b.json")
