@@ -13,14 +13,14 @@ PAGE = {"app/web/pages.py": "lazy from app import (\n    tuning,\n)", "demo_cach
 FORGOTTEN = [
     *("app/web/static/logs.js", "app/web/static/old/pages.py", "app/jobs/stop_words.txt"),
     *("homework/grading/limits.csv", "homework/grading/quorum_in_place.py", "homework/quorum.py"),
+    *("homework/limits.json", "homework/data/limits.json", "homework/cases/week1.py"),
     *("docs/exercises/ack_first.patch", "lab/scenarios/protocols/quorum_moves.py"),
 ]
 PRIVATE = [
     *(
         "grades.csv",
-        "homework/grades.csv",
         "homework/exam.py",
-        "homework/submissions/a/quorum.py",
+        "submissions/a/quorum.py",
         "docs/examples/exam/demo_exam.py",
     ),
     *("app/.notes.py", "app/.idea/a.xml", "app/a.py.orig", "docs/~$exam.docx", "app/#pages.py#"),
@@ -40,7 +40,6 @@ def add(tmp_path, monkeypatch):
 
     write(PAGE | {LIST: list_text([*PAGE, LIST])})
     monkeypatch.setattr(project_files, "TOP", tmp_path)
-    monkeypatch.setattr(forgotten_files, "TOP", tmp_path)
     monkeypatch.setattr(project_files, "EXAMPLES", tmp_path / "docs" / "examples")
     return lambda *names: write(dict.fromkeys(names, ""))
 
@@ -92,41 +91,6 @@ def test_a_documented_addition_is_published_without_a_refusal(add, tmp_path, nam
     forgotten_files.require_complete("the handout", FOLDERS, ["exam"])
 
     assert name in project_files.project_files(modules=["exam"])
-
-
-@pytest.mark.parametrize(
-    "code",
-    [
-        'open(Path(__file__).parent.parent / "limits.json")',
-        'sorted((TOP / folder).glob("*.json"))',
-        'open(f"homework/{name}.json")',
-    ],
-)
-def test_data_that_edited_test_cases_can_find_is_refused(add, tmp_path, code):
-    cases = "homework/grading/quorum_cases.py"
-    add(cases, "homework/limits.json", "homework/exam.py")
-    (tmp_path / cases).write_text(code, encoding="utf-8")
-    (tmp_path / LIST).write_text(list_text([cases]), encoding="utf-8")
-
-    with pytest.raises(BadSettingError, match=r"lack homework/limits\.json, which"):
-        forgotten_files.require_complete("the grader", (), ["quorum"])
-
-
-def test_data_that_a_helper_of_the_test_cases_can_find_is_refused(add, tmp_path):
-    cases = "homework/grading/quorum_cases.py"
-    add(cases, "homework/limits.json")
-    (tmp_path / cases).write_text("from homework.inputs import FILES", encoding="utf-8")
-    (tmp_path / "homework/inputs.py").write_text("FILES = Path(__file__).parent.glob('*')", encoding="utf-8")
-    (tmp_path / LIST).write_text(list_text([cases]), encoding="utf-8")
-
-    with pytest.raises(BadSettingError, match=r"lack homework/limits\.json, which"):
-        forgotten_files.require_complete("the grader", (), ["quorum"])
-
-
-def test_no_shipped_assignment_claims_the_private_files_in_homework(monkeypatch):
-    monkeypatch.setattr(forgotten_files, "unlisted", lambda _: ["homework/grades.csv"])
-
-    forgotten_files.require_complete("the grader", (), isolated_run.ASSIGNMENTS)
 
 
 def test_the_refusal_of_a_full_folder_is_short(add):

@@ -131,9 +131,7 @@ def test_a_backup_of_test_cases_stops_the_handout(top, run, tmp_path):
     assert "would lack homework/grading/old_quorum_cases.py" in process.stderr
 
 
-def test_collect_grades_nobody_without_the_data_of_edited_test_cases(top, run, tmp_path):
-    with (top / "homework/grading/quorum_cases.py").open("a", encoding="utf-8") as cases:
-        cases.write("from pathlib import Path\nLIMITS = Path(__file__).parent.parent / 'limits.json'\n")
+def test_collect_grades_nobody_while_data_in_homework_is_unlisted(top, run, tmp_path):
     (top / "homework/limits.json").touch()
     (tmp_path / "class/ada").mkdir(parents=True)
     shutil.copy(top / "homework/quorum.py", tmp_path / "class/ada")
@@ -155,6 +153,17 @@ def test_edited_test_cases_find_their_listed_data_in_a_handout(top, run, tmp_pat
     process = python("-m", "homework", "causal", "--json", cwd=tmp_path / "out", env=surroundings())
 
     assert json.loads(process.stdout)["score"] == 0
+
+
+def test_a_handout_has_listed_data_beside_the_scripts_tests(top, run, tmp_path):
+    (top / "tests/data").mkdir()
+    (top / "tests/data/values.json").touch()
+    with (top / project_files.LIST).open("a", encoding="utf-8") as listed:
+        listed.write("tests/data/values.json\n")
+
+    run("homework", "handout", tmp_path / "out", "--only", "causal")
+
+    assert (tmp_path / "out/tests/data/values.json").is_file()
 
 
 def test_a_forgotten_file_of_the_scripts_tests_stops_the_handout(top, run, tmp_path):

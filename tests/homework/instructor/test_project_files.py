@@ -82,8 +82,9 @@ def clone(tmp_path_factory):
     for name, line in {"app/errors.py": "import app.tuning", "docs/index.md": "[Term](syllabus.md)"}.items():
         write(top, {name: f"{(top / name).read_text('utf-8')}\n{line}\n"})
     names = ["grades.csv", "my_solution.py", "quorum.py.bak", "exam.md", "a.png", "submissions/a/quorum.py"]
-    for folder in (top, top / "homework", top / "docs" / "examples", top / "docs" / "examples" / "bank"):
+    for folder in (top, top / "docs" / "examples", top / "docs" / "examples" / "bank"):
         write(folder, dict.fromkeys(names, f"# {PRIVATE}\n"))
+    write(top, {"homework/my_solution.py": f"# {PRIVATE}\n"})
     for folder in {(top / name).parent for name in files}:
         write(folder, dict.fromkeys([".exam.md", "quorum.py.bak"], f"# {PRIVATE}\n"))
     return top
@@ -128,7 +129,9 @@ def test_the_additions_that_are_named_are_those_in_the_handout(handout):
 @pytest.mark.slow
 def test_the_files_that_are_left_out_are_named(handout):
     named = re.findall(r"^left out.*: (.*)", handout[1], re.M)
-    assert {"my_solution.py", "homework/grades.csv", "homework/submissions/", "docs/.exam.md"} <= set(named)
+    assert {"grades.csv", "homework/my_solution.py", "docs/examples/submissions/", "docs/.exam.md"} <= set(
+        named
+    )
     assert not set(named) & set(ADDITIONS)
 
 
