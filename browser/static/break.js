@@ -4,7 +4,7 @@ import { confirmAction } from "./confirmation.js";
 import { chapters, showPart } from "./course.js";
 import { download } from "./diagnosis.js";
 import { showDiff } from "./diff.js";
-import { byId, element, showTextChanged } from "./dom.js";
+import { byId, element, enableControls, showTextChanged } from "./dom.js";
 import { Editor } from "./editor.js";
 import { fillFromAddress, showNotice } from "./notices.js";
 import { readAnswer, saveProgress } from "./progress.js";
@@ -132,6 +132,7 @@ byId("back").onclick = () => {
   if (hasOwnEdits()) confirmAction("Restore the original code? This discards your edits.", "Discard my edits", switchCode);
   else switchCode();
 };
+enableControls(form);
 byId("run").disabled = byId("search").disabled = !switches;
 byId("search").onclick = () => form.reportValidity() && start(null);
 form.onsubmit = (event) => {

@@ -1,6 +1,6 @@
 // The demos' page. Its address says what is played: ?demo=hard&seed=7 plays at once.
 
-import { showTextChanged } from "./dom.js";
+import { enableControls, showTextChanged } from "./dom.js";
 import { fillFromAddress } from "./notices.js";
 import { LACKING, Run, switches } from "./run.js";
 
@@ -100,6 +100,7 @@ if (isShown && switches) {
     replayOrder = { act: "browser.runtime.run_command:demo", given: [script, Number(seed), options.filter((option) => option !== "--step")] };
     run.play({ act: "browser.runtime.run_command:demo_without_replay", given: [script, Number(seed), options] });
   };
+  enableControls(form);
   fit();
   if (asked.has("demo") && linkIsValid) form.requestSubmit();
 } else if (isShown) {

@@ -2,7 +2,7 @@
 
 import { confirmAction } from "./confirmation.js";
 import { showPart } from "./course.js";
-import { byId, element, showTextChanged, watchTab } from "./dom.js";
+import { byId, element, enableControls, showTextChanged, watchTab } from "./dom.js";
 import { Draft } from "./drafts.js";
 import { historyDiagram } from "./history_diagram.js";
 import { modelResults, sentence } from "./model_results.js";
@@ -183,3 +183,4 @@ form.onsubmit = (event) => {
   event.preventDefault();
   start({ files: { "/history": history.value }, act: "browser.runtime.check_history:check_for_page", given: ["/history", chosenOptions()] });
 };
+enableControls(form);

@@ -92,6 +92,25 @@ def test_a_page_without_javascript_says_so(browser, site):
         assert "Switch JavaScript on" in page.locator("#notices").text_content()
 
 
+@pytest.mark.parametrize("name", [*PAGES, "demos", "game", "models", "quorum-watch", "quorum-predict"])
+def test_a_page_accepts_no_input_before_its_script_has_run(name, page, site):
+    page.route("**/tab/*.js", lambda route: route.abort())
+    page.goto(f"{site}/{name}.html")
+    assert page.locator(":is(button, textarea):enabled:visible").all_text_contents() == []
+
+
+def test_grade_is_disabled_until_the_assignment_has_arrived(page, site):
+    held = []
+    page.route("**/tasks.json", lambda route: held.append(route))
+    page.goto(f"{site}/homework.html?assignment=eventual")
+    wait_until(page, lambda: held)
+    grade = page.get_by_role("button", name="Grade")
+    assert grade.is_disabled()
+    held[0].continue_()
+    grade.click()
+    assert page.locator("#stop").is_enabled()
+
+
 @pytest.mark.parametrize("file", ["drafts.js", "assignments.json", "pyodide.js", "first.pack"])
 def test_a_page_names_a_file_that_the_server_lacks(file, page, site):
     page.route(f"**/{file}", lambda route: route.fulfill(status=404))
