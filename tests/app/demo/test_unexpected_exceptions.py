@@ -22,14 +22,15 @@ def test_only_a_violation_outweighs_the_exception(seen, status, simulate, tmp_pa
     assert ("NameError" in played.stdout) == (status == IN_DOUBT)
 
 
-IN_CLIENT_PROCESSES = """
+# Every read and write calls `newest`. A short workload may have no write at all.
+IN_CLIENT_PROCESSES = f"""
 
-def adopts(held, offered):
+def newest(answers, original=newest):
     import sys
 
     if sys.argv[0].endswith("client_processes.py"):
-        eventlet.spawn_n(lambda: true)
-    return offered > held
+        {BUG}
+    return original(answers)
 """
 
 
@@ -38,7 +39,7 @@ def test_the_exception_of_a_client_process_is_named(single_server, tmp_path):
     tree = copy_of_the_code(tmp_path)
     with (tree / "app/consistency/quorum.py").open("a", encoding="utf-8") as source:
         source.write(IN_CLIENT_PROCESSES)
-    options = "--protocol", "full", *ONLY_THE_LOAD["hard"], "--operations", "12", "--json"
+    options = *ONLY_THE_LOAD["hard"], "--operations", "12", "--faults", "none", "--json"
     environment = surroundings() | single_server.zookeeper | {"PYTHONPATH": str(tree)}
     played = python("-m", "app.demo.tours.quorum_tour", *options, cwd=tree, env=environment)
     assert "NameError: name 'true' is not defined (quorum.py" in json.loads(played.stdout)["witness"]
