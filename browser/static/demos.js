@@ -13,6 +13,7 @@ const home = document.getElementById("home");
 const isShown = !home || [...asked.keys()].some((name) => form.elements.namedItem(name));
 let resumeAt = Number(/^#act-(\d+)$/.exec(location.hash)?.[1] ?? 0);
 
+enableControls(form);
 if (asked.has("demo")) form.elements.step.checked = false;
 let linkIsValid = true;
 for (const name of asked.keys()) {
@@ -100,7 +101,6 @@ if (isShown && switches) {
     replayOrder = { act: "browser.runtime.run_command:demo", given: [script, Number(seed), options.filter((option) => option !== "--step")] };
     run.play({ act: "browser.runtime.run_command:demo_without_replay", given: [script, Number(seed), options] });
   };
-  enableControls(form);
   fit();
   if (asked.has("demo") && linkIsValid) form.requestSubmit();
 } else if (isShown) {

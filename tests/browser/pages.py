@@ -128,8 +128,7 @@ def result(page):
 
 
 def submit(page):
-    """Press Play, Run, Grade or Judge, once the page's script handles the button."""
-    page.wait_for_function("() => document.getElementById('options').onsubmit")
+    """Press Play, Run, Grade or Check."""
     page.locator("#options button:not([type])").click()
 
 

@@ -332,9 +332,16 @@ def test_a_tour_with_small_quorums_is_not_called_correct(page, site, with_python
 
 def test_a_result_is_marked_as_old_when_another_tour_is_chosen(page, site):
     page.goto(f"{site}/demos.html?demo=hard")
-    page.wait_for_function("() => document.getElementById('options').onsubmit")
     page.locator("[name=demo]").select_option("easy")
     assert page.locator("#text-changed").is_visible()
+
+
+def test_after_back_the_form_shows_the_tour_of_the_address(page, site):
+    block_python(page).goto(f"{site}/demos.html?demo=hard&n=7")
+    page.locator("[name=demo]").select_option("medium")
+    page.goto(f"{site}/licences.txt")
+    page.go_back()
+    assert page.input_value("[name=demo]") == "hard"
 
 
 def test_a_live_demo_asks_with_buttons_and_keeps_its_act_over_a_reload(page, site, with_python):

@@ -96,7 +96,7 @@ def test_a_page_without_javascript_says_so(browser, site):
 def test_a_page_accepts_no_input_before_its_script_has_run(name, page, site):
     page.route("**/tab/*.js", lambda route: route.abort())
     page.goto(f"{site}/{name}.html")
-    assert page.locator(":is(button, textarea):enabled:visible").all_text_contents() == []
+    assert page.locator(":is(button, input, textarea):enabled:visible").all() == []
 
 
 def test_grade_is_disabled_until_the_assignment_has_arrived(page, site):
