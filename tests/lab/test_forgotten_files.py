@@ -24,6 +24,7 @@ PRIVATE = [
         "docs/examples/exam/demo_exam.py",
     ),
     *("app/.notes.py", "app/.idea/a.xml", "app/a.py.orig", "docs/~$exam.docx", "app/#pages.py#"),
+    *("homework/a.toml.save", "homework/a.py.swp", "homework/Icon\r", "homework/a.py:Zone.Identifier"),
     *("docs/Thumbs.db", "k8s/outside_the_output.yaml"),
 ]
 FOLDERS = ["app", "docs", "homework", "lab"]
