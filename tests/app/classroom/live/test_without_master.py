@@ -30,19 +30,27 @@ LOSE_THE_CONNECTION = """async () => {
 }"""
 
 
-def inject(cluster, fault, workers):
+def crash_all(cluster):
+    """Crash all workers, and return them. The master comes last, so that no other worker takes over."""
+    workers = sorted(cluster.workers.all, key=lambda one: one is cluster.who("master"))
     for worker in workers:
-        order = {"pod": worker.pod, "fault": fault, "page": PAGE}
+        order = {"pod": worker.pod, "fault": "crash", "page": PAGE}
         assert cluster.http.post(f"{worker.url}/faults/own", json=order).status_code == 200
+    for worker in workers:
+        until(lambda worker=worker: "has crashed" in str(worker.unready()), worker.unready)
+    return workers
+
+
+def test_a_card_heals_its_pod_while_all_pods_have_crashed(tab, cluster):
+    first, *_ = crash_all(cluster)
+
+    press(tab, "heal", first.pod)
+
+    tab.says("#fault-said", f"Healed {first.pod}")
 
 
 def test_pages_that_are_loaded_while_all_pods_have_crashed_wait_and_can_heal_them(tab, tab_of, cluster):
-    first, *others = workers = sorted(cluster.workers.all, key=lambda one: one is cluster.who("master"))
-    inject(cluster, "crash", workers)
-    for worker in workers:
-        until(lambda worker=worker: "has crashed" in str(worker.unready()), worker.unready)
-    press(tab, "heal", first.pod)
-    tab.says("#fault-said", f"Healed {first.pod}")
+    *_, old_master = crash_all(cluster)
     phone = tab_of(f"{tab.url}/vote", blank=True)
     phone.page.goto(phone.url)
     phone.says("#said", "connecting")
@@ -51,7 +59,7 @@ def test_pages_that_are_loaded_while_all_pods_have_crashed_wait_and_can_heal_the
 
     tab.page.click("#heal-all")
 
-    tab.says("#fault-said", f"Healed {others[-1].pod}")
+    tab.says("#fault-said", f"Healed {old_master.pod}")
     tab.says("#connection", "Connected to the master")
     all_alive(tab)
     phone.says("#said", "Wait for the next question")
