@@ -7,7 +7,7 @@ import pytest
 from tests.commands import ROOT, ended
 from tests.prerequisites import require_program
 
-LAST_RELEASE, COMMIT = "19.1", "94ba9cb7"
+LAST_RELEASE, COMMIT = "20.0", "aa5c73e1"
 
 
 def extract_release(folder, *paths):

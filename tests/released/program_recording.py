@@ -24,7 +24,7 @@ _RUNS = {
     "guests": [
         f"-m lab demo guests {_SIMULATED}",
         "-m lab simulate --workload guests --seeds 2",
-        "-m lab homework guests guest_list.py",
+        "-m lab homework guests guests_reference.py",
     ],
     "scenarios": ["-m lab play stale_read.txt", "from_python.py"],
     "jobs": ["run_jobs.py"],

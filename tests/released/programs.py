@@ -25,7 +25,9 @@ def upgraded(name):
 def upgraded_folder(folder):
     """Return the upgraded programs of a recorded folder, as texts by file name."""
     names = sorted(file.name.removesuffix(SUFFIX) for file in (PROGRAMS / folder).iterdir())
-    return {name: upgraded(f"{folder}/{name}") for name in names}
+    new = {path.partition("/")[::2]: text for path, text in upgrade_steps()["new_files"].items()}
+    added = {name: text for (place, name), text in new.items() if place == folder}
+    return {name: upgraded(f"{folder}/{name}") for name in names} | added
 
 
 def outcome(arguments, files, folder, code=ROOT):
