@@ -3,10 +3,10 @@
 The test's program may have modules named ``app`` and ``lab`` too, so this module imports neither of ours.
 """
 
+import inspect
 import sys
 from collections.abc import Generator
 from importlib import import_module
-from inspect import getmembers_static
 from pathlib import Path
 
 import pytest
@@ -43,5 +43,5 @@ def _has_option(parser: pytest.Parser) -> bool:
 def _has_fixture(manager: pytest.PytestPluginManager) -> bool:
     """Return whether our fixture would replace another plugin's. One in a conftest.py replaces ours."""
     plugins = [plugin for name, plugin in manager.list_name_plugin() if not name.endswith("conftest.py")]
-    members = [member for plugin in plugins for _, member in getmembers_static(plugin)]
+    members = [member for plugin in plugins for _, member in inspect.getmembers_static(plugin)]
     return any(type(member) is FixtureFunctionDefinition and member.name == "zookeeper" for member in members)

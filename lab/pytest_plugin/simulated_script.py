@@ -2,13 +2,14 @@
 
 import os
 import runpy
+import signal
 import sys
 import traceback
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, NoReturn
 
-from app.exit_statuses import IN_DOUBT, INTERRUPTED, USAGE
+from app.exit_statuses import IN_DOUBT, USAGE
 from lab.pytest_plugin.own_modules import hide_project
 from lab.simulated import clock
 from lab.simulated.__main__ import begin
@@ -18,6 +19,7 @@ _LIMIT_S = 3600  # heartbeats go on for ever, so only a limit ends a script that
 
 def main(seed: str, script: str, *arguments: str) -> str | int | None:
     """Run ``script`` with its ``arguments``, with all randomness from ``seed``. Return the exit status."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # KeyboardInterrupt could end just one of the green threads
     begin(int(seed))
     # These modules import kazoo, which must find the virtual clocks.
     from lab.pytest_plugin.plain_clients import Redirection
@@ -39,11 +41,8 @@ def main(seed: str, script: str, *arguments: str) -> str | int | None:
     sys.path.insert(0, str(Path(script).resolve().parent))
     hide_project()
     blocking.begin()
-    try:
-        status = _run(script)
-        join_threads()
-    except KeyboardInterrupt:
-        return INTERRUPTED
+    status = _run(script)
+    join_threads()
     return status
 
 

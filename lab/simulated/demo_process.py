@@ -4,7 +4,6 @@ It also explains two mistakes in a user's demo: a call of ``time.sleep``, and a 
 """
 
 import datetime
-import gc
 import os
 import sys
 import threading
@@ -19,30 +18,15 @@ from kazoo.recipe import lease
 from app.errors import BadSettingError
 from app.exit_statuses import USAGE
 from app.harness.run_folders import remove_own_folders
+from lab.calendar_clock import set_calendar
 from lab.simulated import clock
 
 _EXITING = threading.Lock()
 
 
 def _simulate_calendar() -> None:
-    """Let ``datetime.now`` and ``date.today`` ask ``time.time`` instead of the system.
-
-    The built-in classes are changed in place, because pickle and C extensions would notice a subclass.
-    """
-
-    def now(cls: type[datetime.datetime], tz: datetime.tzinfo | None = None) -> datetime.datetime:
-        return cls.fromtimestamp(time.time(), tz)
-
-    def utcnow(cls: type[datetime.datetime]) -> datetime.datetime:
-        return cls.now(datetime.UTC).replace(tzinfo=None)
-
-    def today(cls: type[datetime.date]) -> datetime.date:
-        return cls.fromtimestamp(time.time())
-
-    for kind, method in ((datetime.datetime, now), (datetime.datetime, utcnow), (datetime.date, today)):
-        (members,) = gc.get_referents(vars(kind))  # the dictionary behind the read-only view
-        members[method.__name__] = classmethod(method)
-    sys._clear_internal_caches()  # noqa: SLF001 (it is documented)
+    """Let ``datetime.now`` and ``date.today`` ask ``time.time`` instead of the system."""
+    set_calendar(lambda: time.time())  # the simulation replaces that function
     for recipe in (lease.NonBlockingLease, lease.MultiNonBlockingLease):  # their last default is the clock
         recipe.__init__.__defaults__ = (*recipe.__init__.__defaults__[:-1], datetime.datetime.utcnow)
 

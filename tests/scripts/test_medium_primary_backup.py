@@ -288,7 +288,7 @@ def test_both_copies_are_synced_before_the_answer(primary, backup, long_timeout,
 
 
 @pytest.mark.zookeeper(seeds=1)
-@pytest.mark.parametrize("payload", ["text", bytes(2**20), bytes(2**21)], ids=["text", "1 MiB", "2 MiB"])
+@pytest.mark.parametrize("payload", [7, bytes(2**20), bytes(2**21)], ids=["a number", "1 MiB", "2 MiB"])
 def test_an_invalid_write_is_refused_and_leaves_no_file(primary, tmp_path, payload):
     with pytest.raises((TypeError, ValueError, TimeoutError)) as refusal:
         primary.master_synchronous_write(payload)

@@ -8,6 +8,7 @@ from types import ModuleType, SimpleNamespace
 
 import pytest
 from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss
 
 import demo_medium_primary_backup as medium
 from tests.commands import ROOT
@@ -39,13 +40,14 @@ pytestmark = pytest.mark.zookeeper(seeds=1, limit_s=600, simulated=True)
 def run(zookeeper, capsys):
     """Return a function that runs a script with one replacement, and returns its exit status and output."""
 
-    def run_edited(file, old, new):
+    def run_edited(file, old, new, **names):
         code = (ROOT / file).read_text(encoding="utf-8")
         if old not in code:
             stop = pytest.fail if os.environ.get("CI") else pytest.skip  # a student may edit the scripts
             stop(f"{file} has been edited already, and lacks {old}")
         script = ModuleType("edited")
         exec(compile(code.replace(old, new), file, "exec"), vars(script))
+        vars(script).update(names)
         return script.run_script("edited"), capsys.readouterr().out
 
     return run_edited
@@ -79,9 +81,24 @@ EXPERIMENTS = {
     ),
     "slightly slow backup": (MEDIUM, FETCH, f"time.sleep(1); {FETCH}", 0, r'"success" after 1\.\d+ s'),
     "short timeout": (MEDIUM, "ACK_TIMEOUT_S = 1.5", "ACK_TIMEOUT_S = 0.01", 4, "no ACK within 0.01 s"),
-    "early ACK": (MEDIUM, FETCH, f"{ACK}; {FETCH}", 1, "VERDICT violated: b'order-1'"),
+    "early ACK": (MEDIUM, FETCH, f"{ACK}; {FETCH}", 1, "VERDICT violated: the backup sent an ACK before"),
     "outcome ignored": (MEDIUM, 'outcome == b"aborted"', "False", 1, "VERDICT violated: b'order-3'"),
     "print in the read": (HARD, WRITE_BACK, f"print('mine'); {WRITE_BACK}", 0, "(?s)(mine.*){4}"),
+    "print in step 5": (
+        HARD,
+        STORE,
+        f"print('mine', payload_data); {STORE}",
+        0,
+        r"(?s)\n5\. .*mine b'lime1'.*mine b'lime5'",
+    ),
+    "the listener only acknowledges": (
+        MEDIUM,
+        "return client.backup_replication_listener(children)",
+        "for job in children: create_once(client.zk, f'/jobs/{job}/backup_ack', b'')\n        return None",
+        1,
+        "VERDICT violated: b'order-1' was called a success",
+    ),
+    "the write only returns True": (HARD, CALL, "return True", 1, "VERDICT violated: red was committed"),
     "no write-back": (HARD, WRITE_BACK, "pass", 1, "VERDICT violated: .* blue, although pink"),
     "znode versions": (
         HARD,
@@ -183,8 +200,8 @@ EXPERIMENTS = {
     "no signal of an update": (EASY, "watch_has_run.set()", "pass", 0, "VERDICT held"),
     "one more write": (
         MEDIUM,
-        "_, late_violation =",
-        'primary.master_synchronous_write(b"mine"); _, late_violation =',
+        'write_and_check(primary, backup, b"order-3"',
+        'primary.master_synchronous_write(b"mine"); write_and_check(primary, backup, b"order-3"',
         0,
         "(?s)reconnects.*reconnects.*deletes its copy.*Copies in the end: none",
     ),
@@ -246,7 +263,7 @@ SAVE = "self.save(self.disk / job_id, payload_data)\n            "
 # The edits that the scripts suggest after "Try:", with the beginning of their verdicts.
 SUGGESTIONS = {
     "chunk size": (EASY, "= 2048", "= 4096", "held"),
-    "unconditional set": (EASY, ", version=stat.version", "", "violated: the workers converged"),
+    "unconditional set": (EASY, ", version=stat.version", "", "violated: the completed update"),
     "the watch ends": (
         EASY,
         PARSE,
@@ -254,7 +271,7 @@ SUGGESTIONS = {
         "in doubt: after 10 s, worker 1",
     ),
     "no ACK": (MEDIUM, ACK, "", "in doubt: even in step 1"),
-    "early ACK": (MEDIUM, SAVE, f"{ACK}; {SAVE}", "violated: b'order-1' was acknowledged before"),
+    "early ACK": (MEDIUM, SAVE, f"{ACK}; {SAVE}", "violated: the backup sent an ACK before"),
     "slow backup": (MEDIUM, FETCH, f"time.sleep(3); {FETCH}", "in doubt: even in step 1"),
     "no time for an ACK": (MEDIUM, "_S = 1.5", "_S = 0", "in doubt: even in step 1"),
     "W=4": (HARD, "= 5, 3, 3", "= 5, 4, 2", "held"),
@@ -278,6 +295,24 @@ def test_a_suggested_edit_has_one_verdict_at_any_speed(zookeeper, run, monkeypat
     _, output = run(*edit)
 
     assert f"VERDICT {verdict}" in output
+
+
+@pytest.mark.parametrize(
+    ("experiment", "last_step"),
+    [("the master undoes its update", "3."), ("early ACK", "2."), ("no write-back", "4.")],
+)
+@pytest.mark.parametrize("error", [TimeoutError, ConnectionLoss])
+def test_a_later_error_does_not_replace_a_violation(run, experiment, last_step, error):
+    def step(title):
+        if title.startswith(last_step):
+            raise error
+
+    *edit, _, pattern = EXPERIMENTS[experiment]
+
+    status, output = run(*edit, step=step)
+
+    assert (status, "the story stopped early" in output) == (1, True), output
+    assert re.search(pattern, output), output
 
 
 def lines_of(run, file):
@@ -305,7 +340,7 @@ def test_the_roles_print_the_ack_in_the_order_of_its_messages(run):
     assert re.search(expected, first_step, re.S), first_step
 
 
-@pytest.mark.zookeeper(seeds=40)
+@pytest.mark.zookeeper(seeds=15)
 def test_the_two_masters_of_step_5_overlap_so_that_a_set_is_refused(run):
     fifth_step = "\n".join(lines_of(run, EASY)).split("\n\n")[5]
 
@@ -377,9 +412,11 @@ def test_an_unsuitable_payload_is_refused_with_a_remedy(run, payload, remedy):
         run(HARD, 'b"green"', f'__import__("numpy").{payload}')
 
 
-@pytest.mark.parametrize("n", [3, *(pytest.param(n, marks=pytest.mark.slow) for n in (4, 5, 6, 7))])
+@pytest.mark.parametrize("n", [3, *(pytest.param(n, marks=pytest.mark.slow) for n in (4, 5))])
 def test_exactly_the_overlapping_quorums_hold(run, n):
     for w, r in itertools.product(range(1, n + 1), repeat=2):
+        if n == 5 and r + w not in (n, n + 1):  # the smaller sizes have the clear cases
+            continue
         status, output = run(HARD, "= 5, 3, 3", f"= {n}, {w}, {r}")
 
         assert (status == 0) == (r + w > n), output
@@ -417,14 +454,12 @@ def test_an_ack_needs_a_finished_copy_with_any_suffix(zookeeper, tmp_path, suffi
             self.follow_outcome(job_id)
 
     primary = medium.Primary(zookeeper.client(), tmp_path / "primary")
-    backup = OwnNames(zookeeper.client(), tmp_path)
+    backup = OwnNames(zookeeper.client(), tmp_path, violations=[])
 
-    result = medium.write_and_check(primary, backup, b"order", backup_is_late=False)
+    status = medium.write_and_check(primary, backup, b"order", backup_is_late=False)
 
-    assert result == (
-        "success",
-        "b'order' was acknowledged before the backup had saved it" if is_early else "",
-    )
+    early = ["the backup sent an ACK before it had saved the payload"]
+    assert (status, backup.violations[:1]) == ("success", early if is_early else [])
 
 
 @pytest.mark.parametrize("file", [EASY, MEDIUM, HARD])

@@ -78,19 +78,15 @@ WRONG_EDITS = {
     ),
     "unconditional store": (HARD, ", version=copy.znode_version", "", "newest", "must keep the newest"),
     "no request to the leader": (HARD, COMMIT, EXISTS, "catch_up", "A lagging server gave"),
-    "a rollback in the method": (
+    # Without a selection, the first failure must explain the rollback.
+    "a rollback in the method": (HARD, STORE, ROLLBACK_IN_THE_METHOD, "", "must not be rolled back"),
+    "a rollback in the function": (HARD, CALL, ROLLBACK_IN_THE_FUNCTION, "", "must not be rolled back"),
+    "one id for all writes": (
         HARD,
-        STORE,
-        ROLLBACK_IN_THE_METHOD,
-        "rolled_back",
-        "Once a read has returned",
-    ),
-    "a rollback in the function": (
-        HARD,
-        CALL,
-        ROLLBACK_IN_THE_FUNCTION,
-        "rolled_back",
-        "Once a read has returned",
+        "uuid.uuid4().hex.encode()",
+        'b"a"',
+        "share",
+        "never have the same version",
     ),
     "endless retry": (
         HARD,
@@ -121,6 +117,25 @@ def test_the_report_of_a_wrong_edit_names_the_broken_guarantee(edit, tmp_path):
     process = run_edited(name, old, new, tmp_path, "-k", selection)
 
     assert (process.returncode, guarantee in process.stdout) == (1, True), process.stdout
+
+
+def test_a_rollback_that_no_replica_accepts_is_not_accused_of_sharing_a_version(tmp_path):
+    edit = f"""try: {STORE}
+        except OutcomeUnknown:
+            with suppress(*NO_REPLY): self.write_replica(object_id, 1, copies[0].version, copies[0].value)
+            raise"""
+
+    process = run_edited(HARD, STORE, edit, tmp_path, "-k", "share_a_version")
+
+    assert process.returncode == 0, process.stdout
+
+
+def test_a_report_does_not_look_for_a_value_that_a_rollback_has_removed(tmp_path):
+    selection = ("--maxfail=2", "-k", "replies_are_lost or unfinished_write_stays")
+
+    process = run_edited(HARD, STORE, ROLLBACK_IN_THE_METHOD, tmp_path, *selection)
+
+    assert ("2 failed" in process.stdout, "replicas []" in process.stdout) == (True, False), process.stdout
 
 
 def test_a_refused_write_may_return_false_as_in_the_notes(tmp_path):

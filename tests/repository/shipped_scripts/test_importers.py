@@ -17,16 +17,17 @@ pytestmark = pytest.mark.zookeeper(seeds=1, simulated=True)
 
 
 def story(zookeeper, client_class=hard.QuorumClient, story_class=hard.Story):
-    told = story_class(client_class(zookeeper.client()))
+    told = story_class(client_class(zookeeper.client()), violations=[])
     told.client.create_object(hard.OBJECT_ID)
     hard.set_alive([1, 2, 3], client=told.client)
     return told
 
 
 def test_disks_with_other_names(zookeeper, tmp_path):
-    backup = medium.ObservedBackup(zookeeper.client(), tmp_path / "disk2")
+    backup = medium.ObservedBackup(zookeeper.client(), tmp_path / "disk2", violations=[])
     primary = medium.Primary(zookeeper.client(), tmp_path / "disk1")
-    assert medium.write_and_check(primary, backup, b"a", False) == ("success", "")
+    assert medium.write_and_check(primary, backup, b"a", False) == "success"
+    assert backup.violations == []
 
 
 def test_a_payload_of_1000_kib(zookeeper, tmp_path):

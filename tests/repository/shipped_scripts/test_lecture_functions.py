@@ -173,6 +173,40 @@ zk.ChildrenWatch("/course/group/lecture/jobs", script.backup_replication_listene
 zk.create("/course/group/lecture/jobs/a", b"order")
 is_saving.wait()
 """
+BUSY_WATCH = """
+import importlib, sys, threading
+
+zk = importlib.import_module(sys.argv[1]).start_session(sys.argv[2], gives_up=False)
+zk.restart()
+is_waiting = threading.Event()
+zk.exists("/signal", watch=lambda _: (is_waiting.set(), threading.Event().wait(20), print("waited")))
+zk.create("/signal")
+is_waiting.wait()
+"""
+MANY_FIRST_CALLS = """
+import eventlet
+eventlet.monkey_patch()
+import demo_hard_quorum as script
+
+script.REPLICA_TIMEOUT_S = 40  # the machine may be busy
+print(set(eventlet.GreenPool().imap(script.quorum_read, ["x"] * 300)))
+"""
+
+
+@pytest.mark.parametrize("script", ["demo_easy_eventual", "demo_medium_primary_backup", "demo_hard_quorum"])
+def test_python_exits_without_waiting_for_a_watch_of_a_scripts_session(run, place, script):
+    process = run("-c", BUSY_WATCH, script, place.hosts + place.chroot)
+
+    assert (process.returncode, process.stdout, process.stderr) == (0, "", "")
+
+
+@pytest.mark.slow
+def test_more_callers_than_kazoo_can_serve_at_once_all_get_the_value(run):
+    run("-c", "import demo_hard_quorum as script; script.quorum_write('red', 'x')")
+
+    process = run("-W", "ignore", "-c", MANY_FIRST_CALLS)
+
+    assert (process.stdout, process.stderr) == ("{b'red'}\n", "")
 
 
 def test_a_program_can_exit_while_its_listener_works(run):

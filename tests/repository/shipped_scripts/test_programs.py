@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -91,6 +92,14 @@ with script.connect() as zk, ThreadPoolExecutor(8) as threads:
     client.create_object("x")
     script.set_alive([1, 2, 3, 4, 5], client=client)
     print(set(threads.map(client.quorum_write, [b"red"] * 8, ["x"] * 8)))
+"""
+CTRL_C_IN_A_THREAD = """
+import signal, threading
+
+thread = threading.Thread(target=signal.raise_signal, args=[signal.SIGINT])
+thread.start()
+thread.join()
+print("still running")
 """
 # A thread prints two lines as soon as Python's prompt has made the terminal raw.
 PRINT_AT_THE_PROMPT = """
@@ -198,6 +207,32 @@ def test_ctrl_c_ends_a_script_quietly(start, pause):
         process.send_signal(signal.SIGINT)
 
         assert (process.wait(100), process.stderr.read()) == (-signal.SIGINT, "")
+
+
+HOSTS = {
+    "python -i": "-i SCRIPT --help",
+    "%run": """-c 'import runpy, sys; sys.argv.pop(0); runpy.run_path(sys.argv[0], run_name="__main__"); \
+exec(input())' SCRIPT --help""",
+}
+
+
+@pytest.mark.parametrize("host", HOSTS)
+def test_a_script_leaves_the_ctrl_c_of_its_host_alone(script, host):
+    arguments = shlex.split(HOSTS[host].replace("SCRIPT", f"{script}.py"))
+
+    process = python(*arguments, input="import signal; print(signal.getsignal(2) == signal.SIG_DFL)\n")
+
+    assert process.stdout.endswith("False\n"), process.stderr
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="a test cannot press Ctrl-C on Windows")
+def test_ctrl_c_in_any_thread_ends_a_simulated_script(tmp_path):
+    program = tmp_path / "program.py"
+    program.write_text(CTRL_C_IN_A_THREAD)
+
+    process = python("-m", "lab", "run", "--simulated", "--", str(program), input="")
+
+    assert (process.returncode, process.stdout) == (130, "")
 
 
 @pytest.mark.slow

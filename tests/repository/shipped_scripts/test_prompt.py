@@ -8,6 +8,7 @@ from functools import partial
 import eventlet
 import pytest
 from kazoo.exceptions import NoAuthError
+from kazoo.security import READ_ACL_UNSAFE
 
 import demo_easy_eventual as easy
 import demo_hard_quorum as hard
@@ -128,6 +129,15 @@ def test_an_object_without_recorded_sizes_is_refused_once_they_are_known(zk, mon
         hard.quorum_read("x")
 
 
+def test_deleted_replicas_are_not_taken_for_other_sizes(zk):
+    hard.quorum_write("red", "x")
+    for i in (1, 2, 3):
+        zk.delete(f"/lecture/objects/x/replica_{i}")
+
+    with pytest.raises(hard.NoQuorum, match="lacks a znode"):
+        hard.quorum_read("x")
+
+
 def test_a_refused_first_write_does_not_fix_the_sizes(zookeeper, monkeypatch):
     hard.set_alive([1, 2])
     with pytest.raises(hard.NoQuorum):
@@ -218,7 +228,61 @@ def test_calls_share_one_session(zookeeper, call):
     zookeeper.run(call, call, call)
     call()
 
-    assert [client.connected for client in zookeeper.clients].count(True) == 1
+    assert [client.connected for client in zookeeper.clients] == [True]
+
+
+@pytest.mark.parametrize(
+    "call",
+    [CALLS["easy"], CALLS["hard"], partial(hard.quorum_read, "x"), partial(hard.show_replicas, "x")],
+    ids=["master_push_update", "quorum_write", "quorum_read", "show_replicas"],
+)
+def test_new_calls_send_nothing_more_to_a_silent_server(zookeeper, monkeypatch, call):
+    """kazoo takes each request for a heartbeat, and stalls if too many are waiting."""
+    hard.quorum_write("red", "x")
+    call()
+    requests = []
+    for session in zookeeper.clients:
+        monkeypatch.setattr(session, "_call", lambda request, _: requests.append(request))
+
+    for _ in range(20):
+        eventlet.spawn(call)
+        eventlet.sleep(0.1)
+
+    assert 1 <= len(requests) <= 2
+
+
+@each_call
+def test_all_callers_end_in_a_long_outage(zookeeper, call):
+    def fail():
+        with pytest.raises(easy.NO_REPLY):
+            call()
+
+    call()
+    zookeeper.cut(*zookeeper.clients)
+
+    with eventlet.Timeout(easy.STEP_TIMEOUT_S + 30):
+        zookeeper.run(*[fail] * 20)
+
+
+@pytest.mark.parametrize("script", [easy, medium, hard])
+def test_a_session_that_may_not_create_its_root_is_stopped(zookeeper, zk, script):
+    zk.create("/locked", acl=READ_ACL_UNSAFE)
+
+    with pytest.raises(NoAuthError), script.connect("/locked/mine"):
+        pass
+
+    assert [client.connected for client in zookeeper.clients] == [True, False]
+
+
+def test_the_methods_take_text_as_the_functions_do(zk, tmp_path):
+    quorum = hard.QuorumClient(zk)
+    quorum.create_object("x")
+    hard.set_alive(ALL, client=quorum)
+
+    quorum.quorum_write("grün", "x")
+    job_id = medium.Primary(zk, tmp_path).master_synchronous_write("grün")["job_id"]
+
+    assert quorum.quorum_read("x") == zk.get(f"/jobs/{job_id}")[0] == "grün".encode()
 
 
 @each_call
