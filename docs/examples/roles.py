@@ -110,8 +110,6 @@ def main(arguments: list[str]) -> None:
     logging.getLogger("kazoo.client").setLevel(logging.ERROR)  # it warns of every attempt to connect
     with suppress(KeyboardInterrupt), ExitStack() as session:
         try:
-            with connect() as zk:
-                zk.ensure_path(ROOT)
             zk = session.enter_context(connect(ROOT))
         except (*NO_REPLY, KazooException, ValueError) as error:
             remedy = "start a server, and check ZK_HOSTS and ZK_AUTH"

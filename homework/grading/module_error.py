@@ -7,6 +7,7 @@ from pathlib import Path
 from app.project.simulation_errors import PreparationError
 from homework import grading
 
+LAYOUT = "docs/teaching/course-modules.md#the-layout-of-an-assignment"
 MODULE_ERROR_STATUS = 118  # of a child process, whose last line is then the error's ``line()``
 
 

@@ -31,8 +31,9 @@ _POLL_S = 0.2
 _EXIT_S = 60.0
 _BLOCKED = 113  # the exit status
 _SIGKILL, _SIGPROF = -9, -27  # Windows has no names for them
-# Messages cost CPU time too. The submission is not charged for the requests of the test cases.
-_REQUEST_S, _REFUND_EVERY = 0.001, 100
+# Messages cost CPU time too. The submission is not charged for them.
+_MESSAGE_S, _REFUND_EVERY = 0.001, 100
+_MAX_REFUNDED = 2000  # messages during one call, so that an endless loop of callbacks ends soon
 
 
 class Limits(NamedTuple):
@@ -117,7 +118,7 @@ class _ToTheJudge:
 
     def __init__(self, connection: Connection, limits: Limits) -> None:
         self._connection, self._limits = connection, limits
-        self._requests, self._pid = 0, os.getpid()
+        self._messages, self._refunded_until, self._pid = 0, 0, os.getpid()
         self._watch = BlockingWatch(limits.blocked_s, loaded_files, partial(os._exit, _BLOCKED))
         self._watch.start()
 
@@ -131,12 +132,13 @@ class _ToTheJudge:
         data = self._connection.recv_bytes()
         self._watch.reset()
         self._watch.is_paused = False
+        self._messages += 1
+        if self._messages <= self._refunded_until and not self._messages % _REFUND_EVERY:
+            _refund(_REFUND_EVERY * _MESSAGE_S)
         return data
 
-    def count_request(self) -> None:
-        self._requests += 1
-        if not self._requests % _REFUND_EVERY:
-            _refund(_REFUND_EVERY * _REQUEST_S)
+    def begin_call(self) -> None:
+        self._refunded_until = self._messages + _MAX_REFUNDED
 
 
 def _refund(seconds: float) -> None:
@@ -168,5 +170,5 @@ def _answer_calls(
     channel = _ToTheJudge(connection, limits)
     with suppress(BaseException):  # the judge is gone, or a result cannot be sent
         trial = Trial(name, file, partial(restart_cpu_limit, limits.cpu_s))
-        Peer(channel, modules).offer((trial, _call_function), channel.count_request)
+        Peer(channel, modules).offer((trial, _call_function), channel.begin_call)
     os._exit(1)  # do not wait for threads that the submission has started

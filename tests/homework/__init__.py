@@ -21,15 +21,6 @@ ANSWERS = {
     "causal": causal_answers,
 }
 
-# The homework command for ``python -c``, for tests of packaging. test_full_marks.py grades with all seeds.
-GRADE_WITH_ONE_SEED = """
-import dataclasses, importlib, sys
-from homework.__main__ import main
-cases = importlib.import_module(f"homework.grading.{sys.argv[1]}_cases")
-cases.ASSIGNMENT = dataclasses.replace(cases.ASSIGNMENT, seeds=1)
-sys.exit(main(sys.argv[1:]))
-"""
-
 
 def handed_in(answer, folder):
     """Write a solution to a file in this folder, and return the file's path."""

@@ -13,13 +13,14 @@ PAGE = {"app/web/pages.py": "lazy from app import (\n    tuning,\n)", "demo_cach
 FORGOTTEN = [
     *("app/web/static/logs.js", "app/web/static/old/pages.py", "app/jobs/stop_words.txt"),
     *("homework/grading/limits.csv", "homework/grading/quorum_in_place.py", "homework/quorum.py"),
-    *("homework/limits.json", "homework/data/limits.json", "homework/cases/week1.py"),
+    *("homework/limits.json", "homework/data/limits.json", "homework/cases/week1.py", "homework/data/a.log"),
     *("docs/exercises/ack_first.patch", "lab/scenarios/protocols/quorum_moves.py"),
 ]
 PRIVATE = [
     *(
         "grades.csv",
         "homework/exam.py",
+        "homework/debug.log",
         "submissions/a/quorum.py",
         "docs/examples/exam/demo_exam.py",
     ),

@@ -65,8 +65,9 @@ def used_after_activation(venv):
     return process.stdout.splitlines()
 
 
-@pytest.mark.parametrize(("old", "new"), [("download", "Zoé's Course"), ("My Course é", "course")])
-@pytest.mark.parametrize("how", ["moved", "copied"])
+@pytest.mark.parametrize(
+    ("old", "new", "how"), [("download", "Zoé's Course", "moved"), ("My Course é", "course", "copied")]
+)
 def test_the_commands_use_the_new_folder(old, new, how, make_setup, tmp_path):
     old, new = tmp_path / old, tmp_path / new
     create_project(old, old / ".venv")

@@ -1,6 +1,5 @@
 """This module gives a submission clocks that do not depend on the machine, and a ``sleep`` without delay."""
 
-import datetime
 import os
 import sys
 import threading
@@ -8,11 +7,13 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
-from typing import Any, Self
+from typing import Any
 
 import eventlet
 
+from homework.grading.module_error import is_of_module
 from homework.grading.submission.loader import loaded_files
+from lab.calendar_clock import set_calendar
 from lab.call_limits import EndlessLoop
 
 CLOCKS = tuple(f"{name}{unit}" for name in ("time", "monotonic", "perf_counter") for unit in ("", "_ns"))
@@ -22,6 +23,8 @@ _LONGEST_SLEEP_S = 3600  # a pause that keeps doubling must not overflow a date
 _MAX_SLEEPS = 50_000  # the limit on lines would end a loop that sleeps only after a long time
 
 Clock = Callable[..., Any]  # takes the name of a function of the module time, and its arguments
+
+_calendars: list[tuple[Clock, int, int]] = []  # each with the process and the thread that it serves
 
 
 class SimulatedClock:
@@ -46,6 +49,27 @@ class SimulatedClock:
             return None
         self._now_ns += _READING_NS
         return self._now_ns if name.endswith("_ns") else self._now_ns / 1e9
+
+
+@contextmanager
+def simulated_calendar(clock: Clock) -> Iterator[None]:
+    """Give the submission and a course module's files the same date. Others follow the module time."""
+    set_calendar(_calendar_time)
+    _calendars.append((clock, os.getpid(), threading.get_ident()))
+    try:
+        yield
+    finally:
+        _calendars.pop()
+
+
+def _calendar_time() -> Any:
+    file = sys._getframe(2).f_code.co_filename  # noqa: SLF001 (it is documented)
+    is_served = _calendars and _calendars[-1][1:] == (os.getpid(), threading.get_ident())
+    return (
+        _calendars[-1][0]("time")
+        if is_served and (file in loaded_files() or is_of_module(file))
+        else time.time()
+    )
 
 
 @contextmanager
@@ -78,24 +102,15 @@ def simulated_time(clock: Clock | None = None) -> Iterator[None]:
         else:
             real(seconds)
 
-    class Calendar(datetime.datetime):
-        """The real ``now`` bypasses the module time."""
-
-        @classmethod
-        def now(cls, tz: datetime.tzinfo | None = None) -> Self:
-            is_ours = is_simulated(sys._getframe(1))  # noqa: SLF001
-            return cls.fromtimestamp(simulated("time") if is_ours else time.time(), tz)
-
-        utcnow = now
-
     lent: dict[tuple[object, str], Any] = {(time, name): replacement(name) for name in (*CLOCKS, "sleep")}
-    lent |= {(eventlet, "sleep"): green_sleep, (datetime, "datetime"): Calendar}
+    lent[eventlet, "sleep"] = green_sleep
     ours = {place: getattr(*place) for place in lent}
     try:
         for place, value in lent.items():
             setattr(*place, value)
         simulated = clock or SimulatedClock()
-        yield
+        with simulated_calendar(simulated):
+            yield
     finally:
         owner = None
         for place, value in ours.items():

@@ -7,6 +7,7 @@ from homework.grading.isolated_run import run_demo
 from homework.grading.rubric import Run
 from lab.patched_copies import copy_source_tree
 from tests.commands import python, surroundings
+from tests.homework.few_runs import shorten_grading
 from tests.homework.instructor.test_module_handout import SOLUTION
 
 
@@ -27,9 +28,8 @@ def test_a_demo_that_chooses_its_own_options_is_graded(tmp_path):
 def test_a_module_that_fails_by_itself_gives_no_score(file, ending, tmp_path):
     project = copy_source_tree(tmp_path / "project", FOR_GRADING)
     broken = project / "docs/examples/commit" / file
-    content = broken.read_bytes()
-    broken.unlink()  # the copy may be a link
-    broken.write_bytes(content + ending)
+    broken.write_bytes(broken.read_bytes() + ending)
+    shorten_grading(project)
     (tmp_path / "commit.py").write_text(SOLUTION, encoding="utf-8")
 
     process = python(

@@ -1,16 +1,16 @@
 """These tests check that a solution replaces the assigned definitions, however the protocol uses them."""
 
-import random
 import re
-import sys
 from importlib import import_module
 from pathlib import Path
 
 import pytest
 
 from app.errors import BadSettingError
-from homework.grading.submission.protocol_source import connected_source
-from homework.instructor.handout_reference import remove_reference
+from homework.grading.grader import grade
+from homework.grading.isolated_run import copy_with_submission, replace_reference
+from tests.commands import python
+from tests.docs.pages import blocks
 
 GIVEN = """
 import functools, sys
@@ -22,42 +22,27 @@ def register(one):
 class Base:
     def __init_subclass__(cls): KINDS[cls.__name__] = cls
 """
-REFERENCE = """
-_ANSWER = {}
-_ANSWER.update(text="SECRET")
-def _helper(): return _ANSWER["text"]
-def _logged(function):
-    def logged(): return function() or "SECRET"
-    return logged
-
-# SECRET above
-@register
-@_logged
-@functools.cache
-def pick(): return _helper()
-# SECRET below
-
-@register
-@dataclass(frozen=True)
-class Rule(Base):
-    def __call__(self): return _helper()
-    @classmethod
-    def make(cls): return cls()
-
-    # SECRET in the body
-
-class Failure(Exception): text = "SECRET"
-"""
 SOLUTION = """
-from dataclasses import dataclass
-from small_rules import {imported}
+from small_rules import *
 def pick(): return "own"
 @dataclass(frozen=True)
 class Rule(Base):
     def __call__(self): return "own"
     @classmethod
     def make(cls): return cls()
-class Failure(Late): text = "own"
+class Failure(Exception): text = "own"
+"""
+REFERENCE = SOLUTION.replace('"own"', '"SECRET"')
+TESTS = """
+def _pick(s): yield from () if s.pick() else ["no"]
+def _rule(s): yield from () if s.Rule()() else ["no"]
+def _failure(s): yield from () if s.Failure.text else ["no"]
+FUNCTIONS, ASSIGNMENT = (_pick, _rule, _failure), assigned("pick, Rule, Failure")
+"""
+MANUAL = "docs/teaching/course-modules.md"
+WITH_GUEST = """
+from small_protocol import useN
+def with_guest(guests, name): return sorted({*guests, name}) if useN() == "SECRET" else [name]
 """
 ASSIGNED = ("pick", "Rule", "Failure")
 # Each use defines `use`, whose result comes from an assigned definition. N makes its other names unique.
@@ -85,7 +70,7 @@ USES = {
     "class method": "def useN(): return Rule.make()()",
     "instance": "useN = Rule()",
     "subclass": "class SubN(Rule): pass\nuseN = SubN()",
-    "key": "namesN = {Rule: 'own'}\ndef useN(): return namesN[type(Rule())]",
+    "key": "namesN = {Rule: Rule()()}\ndef useN(): return namesN[type(Rule())]",
     "union": "UnionN = Rule | None\ndef useN(): return isinstance(Rule(), UnionN) and Rule()()",
     "dispatch": "@functools.singledispatch\ndef byN(x): pass\n"
     "@byN.register\ndef _(x: Rule): return x()\nuseN = lambda: byN(Rule())",
@@ -97,67 +82,59 @@ USES = {
 }
 
 
-@pytest.fixture(params=["grader", "handout"])
-def connect(request, small_module):
-    """Provide a function that imports a protocol with a solution, in the grader's copy or in a handout."""
-
-    def imported(rules, solution, head="", **saving):
-        small_module.write()
-        protocol, file = Path("small_rules.py"), Path("small.py").resolve()
-        text = f"{head}{GIVEN}{REFERENCE}{rules}\nclass Late(Exception): pass"
-        protocol.write_text(text, **{"encoding": "utf-8"} | saving)
-        file.write_text(solution, encoding="utf-8")
-        if request.param == "handout":
-            remove_reference("small", ASSIGNED, protocol, Path("small_cases.py"))
-            assert b"SECRET" not in protocol.read_bytes()
-        else:
-            protocol.write_bytes(
-                connected_source(protocol.read_bytes(), "small", ASSIGNED, {"file": str(file)})
-            )
-        return import_module("small_rules")
-
-    return imported
+def write(module, use, **files):
+    protocol = f"register(pick), register(Rule)\n{use}\n"
+    module.write(TESTS, GIVEN, SOLUTION, REFERENCE, protocol, ", ".join(ASSIGNED), **files)
 
 
 @pytest.mark.parametrize("use", USES.values(), ids=USES)
-def test_each_use_gets_the_solution(connect, use):
-    assert connect(use, SOLUTION.format(imported="Base, Late")).useN() == "own"
+def test_each_use_gets_the_solution_in_a_handout(small_module, use):
+    write(small_module, use)
+    small_module.hand_out(ASSIGNED)
+    assert import_module("small_protocol").useN() == "own"
 
 
-@pytest.mark.parametrize("seed", range(5))
-def test_several_uses_get_a_solution_that_imports_them(connect, seed):
-    uses = random.Random(seed).sample(list(USES.values()), 12)
-    rules = "\n".join(re.sub(r"(?<=[a-z])N\b", str(number), use) for number, use in enumerate(uses))
-    connect(rules, SOLUTION.format(imported="*"))
-    solution = sys.modules["homework.small"]
-    assert {getattr(solution, f"use{number}")() for number in range(12)} == {"own"}
+@pytest.mark.slow
+def test_each_use_gets_the_solution_in_the_graders_copy(small_module, tmp_path):
+    uses = [re.sub(r"(?<=[a-z])N\b", str(number), use) for number, use in enumerate(USES.values())]
+    write(small_module, "\n".join(uses))
+    copy_with_submission("small", Path("small.py"), tmp_path / "copy")
+    replace_reference("small", tmp_path / "copy")
+    program = f"import small_protocol as p; print(*(getattr(p, f'use{{n}}')() for n in range({len(USES)})))"
+    assert python("-c", program, cwd=tmp_path / "copy").stdout.split() == ["own"] * len(USES)
 
 
-@pytest.mark.parametrize(("head", "encoding"), [("", "utf-8-sig"), ("# coding: cp1252", "cp1252")])
-def test_the_protocol_may_be_saved_on_windows(connect, head, encoding):
-    solution = SOLUTION.format(imported="Base, Late")
-    protocol = connect("TEXT = pick() + 'é'", solution, head, encoding=encoding, newline="\r\n")
-    assert protocol.TEXT == "owné"
+def points(module, use, solution):
+    """Grade a solution for the manual's guest list, which here loses guests unless the use gives SECRET."""
+    listings = {block.heading.rpartition(" ")[2]: block.text for block in blocks(MANUAL)}
+    guest_list = listings["guest_list.py"].replace("from guests_reference import with_guest", WITH_GUEST)
+    demo = (
+        listings["demo_guests.py"].replace('name="guests"', 'name="small"').replace('d="guests"', 'd="small"')
+    )
+    write(module, use, guest_list=guest_list, demo_small=demo)
+    Path("answer.py").write_text(solution, encoding="utf-8")
+    return [step.points for step in grade("small", Path("answer.py")).steps]
 
 
-def test_a_solution_can_try_a_given_helper_while_it_is_loaded(connect):
-    solution = SOLUTION.format(imported="Base, Late, twice") + "assert twice() == 'ownown'"
-    assert connect("def twice(): return pick() * 2", solution).twice() == "ownown"
+@pytest.mark.slow
+@pytest.mark.parametrize("use", ["registered function", "known subclasses"])
+def test_a_solution_that_breaks_the_guarantee_loses_the_simulations_points(small_module, use):
+    cases, simulation, _ = points(small_module, USES[use], SOLUTION)
+    assert (cases, simulation) == (50, 20)
 
 
-def test_a_solution_can_extend_a_record_that_only_mentions_an_assigned_name(connect):
-    solution = SOLUTION.format(imported="Base, Late, Record") + "class Mine(Record): pass"
-    protocol = connect("@dataclass\nclass Record:\n    pick: Rule", solution)
-    assert sys.modules["homework.small"].Mine.__base__ is protocol.Record
-
-
-def test_a_solution_gets_the_class_that_the_protocol_derives_from_its_own(connect):
-    protocol = connect("class Worse(Failure): pass", SOLUTION.format(imported="Base, Late, Worse"))
-    assert sys.modules["homework.small"].Worse is protocol.Worse
-
-
-@pytest.mark.parametrize("connect", ["handout"], indirect=True)
-def test_a_handout_asks_for_an_unwritten_function(connect):
-    solution = SOLUTION.format(imported="Base, Late") + "def pick(): raise NotImplementedError"
-    with pytest.raises(BadSettingError, match="needs your pick"):
-        connect(USES["table"], solution).useN()
+@pytest.mark.parametrize(
+    ("use", "stub"),
+    [
+        ("registered function", "def pick(): raise NotImplementedError"),
+        (
+            "class method",
+            "class Rule:\n make = classmethod(type.__call__)\n def __init__(_): raise NotImplementedError",
+        ),
+    ],
+)
+def test_a_handout_asks_for_what_is_unwritten(small_module, use, stub):
+    write(small_module, USES[use], small=SOLUTION + stub)
+    small_module.hand_out(ASSIGNED)
+    with pytest.raises(BadSettingError, match="needs your"):
+        import_module("small_protocol").useN()

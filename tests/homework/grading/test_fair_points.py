@@ -136,7 +136,7 @@ def test_a_function_may_rely_on_its_own_version_of_another(tmp_path):
             ["successor"],
             [],
             (
-                "import sys; sys.path.append('docs/examples/commit'); from two_phase_commit import *\n"
+                "import sys; sys.path.append('docs/examples/commit'); from commit_reference import *\n"
                 "assert successor.__module__ == 'homework.commit'\n"
                 "assert (decision(['ready']), successor(['ready'])) == ('committed', None)"
             ),

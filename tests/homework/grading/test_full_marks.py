@@ -1,4 +1,9 @@
-"""These tests grade solutions as a student does: through all steps, and without a server."""
+"""These tests grade solutions as a student does: through all steps, and without a server.
+
+Set ALL_SEEDS=1 to simulate every right answer with all the seeds of its assignment.
+"""
+
+import os
 
 import pytest
 
@@ -12,20 +17,23 @@ from homework.grading.isolated_run import (
 from tests.commands import python, surroundings
 from tests.conftest import ROOT
 from tests.homework import ANSWERS, eventual_answers, handed_in, register_answers, tasks_answers
+from tests.homework.few_runs import GRADE_WITH_ONE_SEED
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 
-def graded(name, answer, folder):
+def graded(name, answer, folder, command=("-m", "homework")):
     """Run the homework command on a solution, and return the completed process."""
     environ = surroundings() | {"PYTHONPATH": str(ROOT)}
-    return python("-m", "homework", name, handed_in(answer, folder), cwd=folder, env=environ, timeout=580)
+    return python(*command, name, handed_in(answer, folder), cwd=folder, env=environ, timeout=580)
 
 
 # test_for_a_class.py gives full marks for quorum, in a handout.
 @pytest.mark.parametrize("name", sorted(ANSWERS.keys() - {"quorum"}))
 def test_a_right_answer_gets_full_marks_without_a_server(name, tmp_path):
-    process = graded(name, ANSWERS[name].RIGHT, tmp_path)
+    is_shortened = name in ("pair", "register", "tasks") and not os.environ.get("ALL_SEEDS")
+    command = ("-c", GRADE_WITH_ONE_SEED) if is_shortened else ("-m", "homework")
+    process = graded(name, ANSWERS[name].RIGHT, tmp_path, command)
     assert process.stdout.splitlines()[-1].startswith("SCORE 100 of 100"), process.stdout + process.stderr
     assert process.returncode == 0
 
@@ -33,7 +41,8 @@ def test_a_right_answer_gets_full_marks_without_a_server(name, tmp_path):
 def test_the_later_steps_run_the_safe_functions_with_the_reference_for_the_others(tmp_path):
     """next_version calls the wrong newest, and has an annotation with an undefined name."""
     answer = ANSWERS["quorum"].WRONG["better safe"][0].replace("max(", "min(")
-    process = graded("quorum", answer.replace("write_id):", "write_id: Text):"), tmp_path)
+    answer = answer.replace("write_id):", "write_id: Text):")
+    process = graded("quorum", answer, tmp_path, ("-c", GRADE_WITH_ONE_SEED))
     assert "FAILED" not in process.stdout.partition("simulation with faults")[2]
     assert process.stdout.splitlines()[-1] == "SCORE 59 of 100", process.stdout + process.stderr
 

@@ -3,8 +3,6 @@
 import os
 import subprocess
 import sys
-from dataclasses import replace
-from importlib import import_module
 from itertools import combinations
 from pathlib import Path
 from stat import S_ISVTX, S_IWOTH
@@ -25,6 +23,7 @@ from homework.instructor.gradescope import reports
 from lab.patched_copies import copy_source_tree
 from tests.commands import python
 from tests.homework import eventual_answers, handed_in
+from tests.homework.few_runs import patch_seeds
 from tests.homework.grading.reports import demo_report
 from tests.homework.habits import REPORT, STREAMS, with_habits
 
@@ -57,11 +56,6 @@ os._exit(0)
 """
 
 
-def use_two_seeds(name, monkeypatch):
-    cases = import_module(f"homework.grading.{name}_cases")
-    monkeypatch.setattr(cases, "ASSIGNMENT", replace(cases.ASSIGNMENT, seeds=2))
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("answer", [eventual_answers.RIGHT, WRONG], ids=["right", "wrong"])
 def test_no_pair_of_printing_habits_changes_the_result_of_the_test_cases(answer, tmp_path):
@@ -83,7 +77,7 @@ def test_no_pair_of_printing_habits_changes_the_result_of_the_test_cases(answer,
     ids=["wrong", "right, in a course module"],
 )
 def test_all_habits_together_leave_the_score_as_it_is(name, answer, function, score, tmp_path, monkeypatch):
-    use_two_seeds(name, monkeypatch)
+    patch_seeds(monkeypatch, name, 1)
     for text in (answer, with_habits(answer, function)):
         assert grade(name, handed_in(text, tmp_path)).score == score
 

@@ -2,7 +2,6 @@
 
 import shutil
 import sys
-from dataclasses import replace
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
@@ -18,6 +17,7 @@ from homework.instructor.starter_files import other_versions
 from lab.scenarios import Scenario, transcript
 from tests.commands import ROOT
 from tests.homework import complaints, first_complaint, quorum_answers
+from tests.homework.few_runs import patch_seeds
 
 NEVER_WRITES_BACK = f"{quorum_answers.RIGHT}\ndef needs_write_back(answers, w): return False\n"
 LATE_IMPORT = """
@@ -82,7 +82,7 @@ def test_a_copy_of_the_submission_finds_the_second_file_in_the_students_folder(l
 
 @pytest.mark.slow
 def test_a_solution_with_a_subfolder_passes_the_simulation(tmp_path, monkeypatch):
-    monkeypatch.setattr(quorum_cases, "ASSIGNMENT", replace(quorum_cases.ASSIGNMENT, seeds=1))
+    patch_seeds(monkeypatch, "quorum", 1)
     file = submitted("subfolder on the path", quorum_answers.RIGHT, tmp_path / "own")
     copy_with_submission("quorum", file, tmp_path / "copy")
     replace_reference("quorum", tmp_path / "copy")

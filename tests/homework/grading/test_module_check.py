@@ -33,18 +33,21 @@ FAULTS = {
     "import": ({"cases": "import nowhere"}, r"cannot be imported.*small_cases.py, line 10"),
     "name": ({"cases": "ASSIGNMENT = assigned('double, triple')"}, "does not define triple"),
     "demo": ({"cases": "ASSIGNMENT = assigned('double, quadruple', 'smal')"}, "no demo 'smal'"),
-    "adapters": ({"adapters": ""}, "no REFERENCE for double"),
-    "adapters for one function": (
-        {"adapters": "", "cases": "ASSIGNMENT = assigned('quadruple')"},
-        "no REFERENCE for quadruple",
-    ),
-    "twins": ({"starter": FULL, "rules": f"{FULL}def add(): raise Full"}, "a second class Full"),
+    "syntax": ({"protocol": "def add("}, "small_protocol.py, line 3"),
+    "twins": ({"starter": FULL, "rules": FULL, "reference": "def add(): raise Full"}, "a second class Full"),
     "order": (
         {"cases": "FUNCTIONS = (lambda s: _quadruple(s), lambda s: _double(s))"},
         "paired with quadruple never calls it",
     ),
+    "ignored class": (
+        {
+            "reference": "class Twice: pass",
+            "cases": first_test("yield from ()") + "ASSIGNMENT = assigned('Twice, quadruple')",
+        },
+        "paired with Twice never calls it",
+    ),
     "parameters": (
-        {"starter": "def double(by, x): pass", "rules": "def double(x, by=2): return by * x"},
+        {"starter": "def double(by, x): pass", "reference": "def double(x, by=2): return by * x"},
         "double has its parameters in another order",
     ),
 }
@@ -58,10 +61,6 @@ def test_a_faulty_module_gives_no_score(small_module, parts, message):
 
 
 VALID = {
-    "adapters and a table": {
-        "adapters": "",
-        "cases": f"{FUNCTIONS}REFERENCE = dict(double=double, quadruple=quadruple)",
-    },
     "a name of the starter": {
         "starter": "TWO = 2",
         "cases": first_test("if s.double(s.TWO) != 4: yield 'no'"),
@@ -79,9 +78,8 @@ def test_a_valid_module_is_accepted(small_module, parts):
     assert small_module.statuses(f"{FUNCTIONS}TWO = 2") == PASSED
 
 
-def test_one_function_may_have_adapters_and_several_tests(small_module):
-    table = f"{FUNCTIONS}REFERENCE = dict(quadruple=quadruple)"
-    small_module.write(f"ASSIGNMENT = assigned('quadruple')\n{table}", adapters="")
+def test_one_function_may_have_several_tests(small_module):
+    small_module.write("ASSIGNMENT = assigned('quadruple')")
     assert small_module.statuses() == PASSED
 
 

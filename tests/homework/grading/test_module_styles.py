@@ -7,55 +7,80 @@ import pytest
 from homework.grading.grader import check_module
 from homework.grading.module_error import ModuleError
 from homework.grading.rubric import Run
-from homework.instructor.handout_reference import remove_reference
-from tests.homework.grading.small_module import FUNCTIONS
+from tests.homework.grading.small_module import FUNCTIONS, SmallModule
 from tests.homework.grading.test_module_check import PASSED, first_test
 
-HELPERS = """
-def twice(x): return double(double(x))
-def stored(x, function=double): return function(function(x))
-def below(x): return double(x - 1)
-def cheat(x, function=double): return function(x)
-"""
-USES_HELPERS = """
-from small_rules import below, stored, twice
-def double(x): return x and below(x) + 2
-def quadruple(x): return (twice(x) + stored(x)) // 2
-"""
+in_both_places = pytest.mark.parametrize("change", [id, SmallModule.hand_out], ids=["clone", "handout"])
 
 
-def hand_out():
-    remove_reference("small", ["double", "quadruple"], Path("small_rules.py"), Path("small_cases.py"))
+def statuses_beside_the_module(module, solution):
+    """Grade a solution in the starter file, as a student does in a handout."""
+    Path("small.py").write_text(solution, encoding="utf-8")
+    return {row.name: row.status for row in module.rows_of(Path("small.py")).values()}
 
 
-@pytest.mark.parametrize("change", [lambda: None, hand_out], ids=["clone", "handout"])
-def test_a_given_helper_may_call_the_assigned_functions(small_module, change):
-    small_module.write(rules=HELPERS)
-    Path("small.py").write_text("from small_rules import below, stored, twice", encoding="utf-8")
-    change()
-    assert small_module.statuses(USES_HELPERS) == PASSED
+@in_both_places
+def test_a_solution_may_recurse_through_a_table_of_the_starter_file(small_module, change):
+    given = "def below(x): return TABLE['double'](x - 1)\nTABLE = {'double': double}\n"
+    small_module.write(starter=given)
+    change(small_module)
+    solution = f"{FUNCTIONS}def double(x): return x and below(x) + 2\n{given}"
+    assert statuses_beside_the_module(small_module, solution) == PASSED
 
 
-@pytest.mark.parametrize("change", [lambda: None, hand_out], ids=["clone", "handout"])
-def test_a_given_helper_may_call_a_function_that_has_an_adapter(small_module, change):
-    rules = "def double(x, by): return by * x\ndef twice(x): return double(double(x, 2), 2)\n"
-    adapters = "from homework import small\nfrom homework.small import quadruple\n"
-    table = "REFERENCE = dict(double=lambda x: 2 * x, quadruple=lambda x: 4 * x)"
-    starter = "from small_rules import twice\n"
-    small_module.write(table, rules, starter, f"{adapters}def double(x, by): return small.double(x)")
-    change()
-    solution = f"{starter}def double(x): return 2 * x\ndef quadruple(x): return twice(x)"
-    assert small_module.statuses(solution) == PASSED
+@in_both_places
+def test_the_starter_file_may_have_an_object_of_an_assigned_class(small_module, change):
+    clock = "class Clock:\n    def tick(self): return 1\nZERO = Clock()\n"
+    code = f"{clock}def quadruple(x): return 4 * x * ZERO.tick()\n"
+    cases = first_test("if s.Clock().tick() != s.ZERO.tick(): yield 'no'")
+    small_module.write(f"{cases}ASSIGNMENT = assigned('Clock, quadruple')", starter=clock, reference=code)
+    change(small_module)
+    assert statuses_beside_the_module(small_module, code) == {"Clock": "passed", "quadruple": "passed"}
 
 
-@pytest.mark.parametrize("result", ["twice(x) // 2", "cheat(x)", "small_rules.double(x)"])
-def test_a_function_that_the_reference_computes_earns_nothing(small_module, result):
-    small_module.write(rules=HELPERS)
-    solution = (
-        f"import small_rules\n{USES_HELPERS}from small_rules import cheat\ndef double(x): return {result}"
-    )
-    statuses = small_module.statuses(solution)
-    assert (statuses["double"] in ("failed", "uses the reference"), statuses["quadruple"]) == (True, "passed")
+@in_both_places
+def test_a_result_is_copied_although_the_test_cases_do_not_import_its_class(small_module, change):
+    rules = "from dataclasses import dataclass\n@dataclass\nclass Pair: x: int\n"
+    code = "from small_rules import Pair\ndef double(x): return Pair(x)\ndef quadruple(x): return 4 * x\n"
+    cases = first_test("from dataclasses import asdict", "if asdict(s.double(1)) != {'x': 1}: yield 'no'")
+    small_module.write(cases, rules, reference=code)
+    change(small_module)
+    assert statuses_beside_the_module(small_module, code) == PASSED
+
+
+@pytest.mark.parametrize(
+    ("change", "code", "file"),
+    [
+        (id, "import small_reference", "small_reference.py"),
+        (SmallModule.hand_out, "import small_reference", "small_reference.py"),
+        (SmallModule.hand_out, "from small_protocol import quadruple", "small_protocol.py"),
+        (id, "def double(x): import demo_small", "demo_small.py"),
+        (id, "lazy import small_protocol\ndef double(x): return small_protocol.X", "small_protocol.py"),
+    ],
+    ids=["reference file", "reference file in a handout", "protocol in a handout", "in a function", "lazy"],
+)
+def test_a_student_is_told_the_name_of_a_forbidden_file(small_module, change, code, file):
+    small_module.write()
+    change(small_module)
+    Path("small.py").write_text(FUNCTIONS + code, encoding="utf-8")
+    row = small_module.rows_of(Path("small.py"))["double"]
+    assert (row.passed, f"must not import {file}," in row.message) == (False, True)
+
+
+@pytest.mark.parametrize("today", ["date.today()", "datetime.now().date()", "date.fromtimestamp(time())"])
+def test_the_test_cases_and_a_solution_have_the_same_date(small_module, today):
+    head = "from datetime import *\nfrom time import time\n"
+    cases = first_test("if not s.double(1) == date.today() == FIRST: yield 'another day'")
+    code = head + "def double(x): return {}\ndef quadruple(x): return 4 * x"
+    small_module.write(f"{head}FIRST = date.today()\n{cases}", reference=code.format("date.today()"))
+    assert small_module.statuses(code.format(today)) == PASSED
+
+
+def test_a_function_of_the_reference_file_may_read_data(small_module):
+    Path("factor.txt").write_text("2", encoding="utf-8")
+    read = "int(Path(__file__).with_name('factor.txt').read_text())"
+    small_module.write(reference=f"from pathlib import Path\ndef double(x): return x * {read}")
+    assert small_module.statuses() == PASSED
 
 
 def test_a_function_is_not_blamed_for_a_wrong_class(small_module):
@@ -64,13 +89,13 @@ def test_a_function_is_not_blamed_for_a_wrong_class(small_module):
         return f"class Twice:\n{methods}def quadruple(x): return 2 * Twice.make().of(x)\n"
 
     cases = first_test("if s.Twice().of(2) != 4: yield 'no'") + "ASSIGNMENT = assigned('Twice, quadruple')"
-    small_module.write(cases, with_class(2))
+    small_module.write(cases, reference=with_class(2))
     assert small_module.statuses(with_class(3)) == {"Twice": "failed", "quadruple": "passed"}
 
 
 def test_a_handout_that_calls_a_function_at_its_import_grades_any_file(small_module):
-    small_module.write("from small_rules import LIMIT", "FIRST = double(1)\nLIMIT = 3\n")
-    hand_out()
+    small_module.write(protocol="FIRST = quadruple(1)")
+    small_module.hand_out()
     assert small_module.statuses() == PASSED
 
 
@@ -78,7 +103,7 @@ def test_markers_and_frozen_dictionaries_arrive_as_they_are(small_module):
     markers = (
         "class Plain: pass\nclass Seat: FREE = object()\nALL = sentinel('A'), object(), Plain(), Seat.FREE\n"
     )
-    rules = f"{markers}FULL = ALL[0]\ndef double(x): return 2 * x if x in (2, 4) else answer(x)\n"
+    rules = f"{markers}FULL = ALL[0]\n"
     rules += "def answer(x): return frozendict(all=ALL, known=x['one'] is FULL)\n"
     test = first_test(
         "from small_rules import ALL",
@@ -86,7 +111,7 @@ def test_markers_and_frozen_dictionaries_arrive_as_they_are(small_module):
         "if type(got) is not frozendict or not got['known']: yield 'wrong argument'",
         "if any(one is not other for one, other in zip(got['all'], ALL)): yield 'wrong result'",
     )
-    small_module.write(test, rules)
+    small_module.write(test, rules, reference="def double(x): return 2 * x if x in (2, 4) else answer(x)")
     solution = (
         "from small_rules import answer\ndef double(x): return answer(x)\ndef quadruple(x): return 4 * x"
     )

@@ -38,7 +38,7 @@ FUNCTIONS, ASSIGNMENT = (_call,), assigned("call")
 
 
 def message(module, *lines):
-    module.write(CASES.format("\n    ".join(lines)), RULES + CALL)
+    module.write(CASES.format("\n    ".join(lines)), RULES, reference=CALL, imported="call")
     return module.rows(CALL)["call"].message
 
 
@@ -82,6 +82,11 @@ def test_a_patch_of_a_class_reaches_the_solution(small_module):
 
 
 def test_a_solution_cannot_change_the_private_record_of_a_fake(small_module):
-    small_module.write(CASES.format("s.call('0', fake := Fake()); yield from fake._mistakes"), RULES + CALL)
+    small_module.write(
+        CASES.format("s.call('0', fake := Fake()); yield from fake._mistakes"),
+        RULES,
+        reference=CALL,
+        imported="call",
+    )
     forging = "def call(source, x):\n    try: x._mistakes.clear()\n    except AttributeError: pass"
     assert [row.message for row in small_module.judged(forging)] == ["lost"]

@@ -5,6 +5,7 @@ import pytest
 from app.project.folders import FOR_GRADING
 from lab.patched_copies import copy_source_tree
 from tests.commands import python, surroundings
+from tests.homework.few_runs import shorten_grading
 from tests.homework.instructor.test_module_handout import SOLUTION
 
 HELPERS = """
@@ -51,11 +52,11 @@ def graded(tmp_path):
 
     def graded(lines, solution=SOLUTION):
         project = copy_source_tree(tmp_path / "project", FOR_GRADING)
+        shorten_grading(project)
         added = {"commit_cases.py": CASES.format(lines.replace("\n", "\n    ")), "commit.py": HELPERS}
         for name, text in added.items():
             file = project / "docs/examples/commit" / name
             content = file.read_text(encoding="utf-8")
-            file.unlink()  # the copy may be a link
             file.write_text(content + text, encoding="utf-8")
         (tmp_path / "commit.py").write_text(HELPERS + solution, encoding="utf-8")
         words = "-m", "homework", "commit", str(tmp_path / "commit.py")

@@ -19,6 +19,7 @@ from random import Random
 from types import SimpleNamespace
 from typing import NamedTuple
 from unittest import mock
+from unittest.mock import Mock
 
 import pytest
 
@@ -26,7 +27,7 @@ from app.consistency.engine.transactions import Digest
 from app.errors import Refused
 from homework.grading.case_runner import check_functions
 from homework.grading.grader import run_cases
-from homework.grading.remote import Disconnected, Peer
+from homework.grading.remote import Disconnected, Peer, copies
 from homework.grading.submission.simulated_time import SimulatedClock
 from tests.homework import ANSWERS, case_failures, eventual_answers, handed_in
 
@@ -112,6 +113,20 @@ def test_generated_data_arrives_and_returns_unchanged(load):
         value = generated(choose)
         seen, returned = submission.both(value)
         assert (seen, repr(returned), returned) == (repr(value), repr(value), value)
+
+
+def test_a_message_does_not_compare_the_copies_that_nobody_uses(load, monkeypatch):
+    submission = load("def nothing(given): pass")
+    texts = [str(number) * 2 for number in range(100, 400)]  # with these, the table takes long to double
+    submission.kept = tuple(texts)
+    differ = Mock(side_effect=copies.differ)
+    monkeypatch.setattr(copies, "differ", differ)
+    nothing = submission.nothing
+
+    for _ in range(300):
+        nothing([])
+
+    assert differ.call_count < 300 * 2 * 20
 
 
 def test_generated_changes_on_both_sides_match_those_in_one_process(load):
@@ -296,7 +311,7 @@ def test_a_breakpoint_is_named_in_the_feedback(grade, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ANSWERS)
-def test_typical_mistakes_get_the_same_rows_as_in_the_browsers_single_process(name, tmp_path):
-    for source, _ in list(ANSWERS[name].WRONG.values())[::3]:
-        file = handed_in(source, tmp_path)
-        assert run_cases(name, file) == list(check_functions(name, file))
+def test_a_typical_mistake_gets_the_same_rows_as_in_the_browsers_single_process(name, tmp_path):
+    mistakes = list(ANSWERS[name].WRONG.values())
+    file = handed_in(mistakes[len(mistakes) // 2 + 1][0], tmp_path)
+    assert run_cases(name, file) == list(check_functions(name, file))

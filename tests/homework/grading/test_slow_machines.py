@@ -37,6 +37,16 @@ def test_an_endless_sleeping_loop_ends_without_a_second_process(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("earlier", "is_refunded"), [(0, True), (2000, False)])
+def test_the_graders_replies_cost_no_cpu_time_unless_one_call_gets_thousands(earlier, is_refunded, tmp_path):
+    """Each reading of the clock is a message to the judge. The solution reads its own limit."""
+    left = "signal.getitimer(signal.ITIMER_PROF)[0] + time.clock_gettime(time.CLOCK_PROCESS_CPUTIME_ID)"
+    reads = f"for _ in range({earlier}): time.time()\nbefore = {left}\nfor _ in range(600): time.time()\n"
+    reads += f"assert ({left} > before + 0.3) is {is_refunded}\n"
+    assert case_failures("eventual", handed_in(with_newer("pass") + reads, tmp_path)) == ["", ""]
+
+
+@pytest.mark.slow
 def test_a_blocked_function_loses_only_its_own_points(tmp_path, monkeypatch):
     monkeypatch.setattr(isolated_run, "BLOCKED_S", 1.0)
     newer, publish = case_failures("eventual", handed_in(with_newer(BLOCKS), tmp_path))

@@ -1,5 +1,7 @@
 """These tests check that the grader refuses a course module that defines an exception class twice."""
 
+import ast
+
 import pytest
 
 from homework.grading.module_check import twin_exceptions
@@ -17,7 +19,6 @@ CATCHES = f"{CLASS}try: pass\nexcept (KeyError, Full): pass"
         (CLASS, RAISES, ["add"], []),
         (CLASS, CATCHES, ["add", "Full"], []),
         ("from guest_list import Full", CATCHES, ["add"], []),
-        ("def add(", CATCHES, ["add"], []),
         (CLASS, CATCHES.replace(CLASS, "from model import Full\n"), ["add"], ["Full"]),
     ],
     ids=[
@@ -26,9 +27,8 @@ CATCHES = f"{CLASS}try: pass\nexcept (KeyError, Full): pass"
         "never passed",
         "assigned",
         "imported",
-        "a draft",
         "third file",
     ],
 )
 def test_a_class_is_a_twin_only_if_its_exceptions_pass_between_the_files(starter, protocol, assigned, twins):
-    assert twin_exceptions(starter.encode(), protocol.encode(), assigned) == twins
+    assert twin_exceptions(ast.parse(starter), ast.parse(protocol), assigned) == twins

@@ -3,12 +3,10 @@
 import json
 import shutil
 import subprocess
-from dataclasses import replace
 
 import pytest
 
 from homework.__main__ import main
-from homework.grading import quorum_cases
 from homework.grading.find_solution import MAX_SOLUTION_MIB
 from homework.grading.grader import grade
 from homework.grading.isolated_run import first_secret_seed
@@ -16,6 +14,8 @@ from homework.grading.result import Result
 from tests.chromium import missing
 from tests.commands import ROOT, python
 from tests.homework import handed_in, quorum_answers
+from tests.homework.few_runs import patch_seeds
+from tests.homework.instructor.test_module_handout import copy_module
 
 LINTED = """
 import {{ createLinter }} from "{}/node_modules/actionlint/node.mjs";
@@ -58,10 +58,7 @@ def test_a_handout_opens_the_assignment_that_was_handed_out(handout):
 
 @pytest.mark.slow
 def test_a_course_module_in_the_current_directory_is_handed_out(tmp_path):
-    module = tmp_path / "module"
-    module.mkdir()
-    for file in (ROOT / "docs" / "examples" / "commit").glob("*.py"):
-        shutil.copyfile(file, module / file.name.replace("commit", "bank", file.stem != "two_phase_commit"))
+    module = copy_module(tmp_path / "module", "bank")
     command = "-m", "homework", "handout", tmp_path / "handout", "--only", "bank"
     assert python(*command, cwd=module, env={"PYTHONPATH": str(ROOT)}).returncode == 0
     assert "successor" in unwritten_functions(tmp_path / "handout")
@@ -104,7 +101,7 @@ def test_an_assignment_that_is_filled_in_is_not_handed_out(tmp_path, monkeypatch
 @pytest.mark.slow
 def test_an_answer_that_knows_the_public_seeds_fails_with_a_secret(tmp_path, monkeypatch):
     # The blame takes a simulation for each function. Four seeds are enough to expose this mistake.
-    monkeypatch.setattr(quorum_cases, "ASSIGNMENT", replace(quorum_cases.ASSIGNMENT, seeds=4))
+    patch_seeds(monkeypatch, "quorum", 4)
     knows = f"""{quorum_answers.RIGHT}
 import sys
 

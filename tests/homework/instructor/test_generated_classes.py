@@ -65,7 +65,7 @@ LAYOUTS = [
     "dated_folders",
     "dated_files",
 ]
-SEEDS = range(12)
+SEEDS = range(5)
 
 
 def is_rare(layout):

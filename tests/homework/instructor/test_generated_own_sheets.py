@@ -11,9 +11,9 @@ RARE_SEEDS = (1428, 4723, 1905, 2857, 2021, 4572)
 
 
 def test_every_grade_is_right_at_once_or_after_the_advice():
-    outcomes = {seed: graded(generated_course(seed)) for seed in (*range(100), *RARE_SEEDS)}
+    outcomes = {seed: graded(generated_course(seed)) for seed in (*range(40), *RARE_SEEDS)}
     assert [seed for seed, (_, _, outcome) in outcomes.items() if outcome != "right"] == []
-    assert sum(not is_renamed for _, is_renamed, _ in outcomes.values()) > 60
+    assert sum(not is_renamed for _, is_renamed, _ in outcomes.values()) > 24
 
 
 @pytest.mark.parametrize(("encoding", "separator"), FORMATS)

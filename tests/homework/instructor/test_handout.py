@@ -70,9 +70,13 @@ def test_the_commands_for_the_scripts_work(handout, disposable_ensemble):
 
 def test_the_commands_for_pytest_work(handout):
     offered = [line for line in offered_commands(handout) if "pytest" in line and "container" not in line]
-    assert len(offered) > len(DEMOS)
+    for_one_file = [line for line in offered if ".py" in line]
+    assert len(offered) > len(for_one_file) >= len(DEMOS)
     for line in offered:
-        assert " passed" in typed(line, handout, PYTEST_ADDOPTS="--zookeeper-seeds 1")
+        if line in for_one_file:  # another command runs all files
+            assert "tests collected" in typed(line, handout, PYTEST_ADDOPTS="--collect-only")
+        else:
+            assert " passed" in typed(line, handout, PYTEST_ADDOPTS="-k 'follows or late or share'")
 
 
 def test_make_test_finds_the_scripts_tests(handout):

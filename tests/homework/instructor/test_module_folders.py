@@ -1,5 +1,6 @@
 """These tests check that a module's copies, data files and place change neither a grade nor a handout."""
 
+import compileall
 import json
 import shutil
 import zipfile
@@ -8,7 +9,8 @@ import pytest
 
 from lab import project_files
 from tests.commands import python, surroundings
-from tests.homework.instructor.test_module_handout import RESULTS, SOLUTION, files_with
+from tests.homework.few_runs import shorten_grading
+from tests.homework.instructor.test_module_handout import RESULTS, SOLUTION, copy_module, files_with
 
 pytestmark = pytest.mark.slow
 # Each test case has a bank that is ready, so only the simulation and the demo find this mistake.
@@ -23,13 +25,23 @@ NAMES = (Path(__file__).parent / {path}).read_text()
 """
 
 
-@pytest.fixture
-def top(tmp_path):
-    """A copy of the project's own files."""
+@pytest.fixture(scope="module")
+def original(tmp_path_factory):
+    """The project's own files with their bytecode, which saves each test from compiling them."""
+    folder = tmp_path_factory.mktemp("original")
     for name, file in project_files.project_files().items():
-        (tmp_path / "top" / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(file, tmp_path / "top" / name)
-    return tmp_path / "top"
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(file, folder / name)
+    shorten_grading(folder)
+    for package in ("app", "homework", "lab", "proof"):
+        compileall.compile_dir(folder / package, quiet=2)
+    return folder
+
+
+@pytest.fixture
+def top(original, tmp_path):
+    """A copy of the project's own files."""
+    return shutil.copytree(original, tmp_path / "top")
 
 
 @pytest.fixture
@@ -76,10 +88,10 @@ def test_a_backup_brings_no_reference_into_the_handout_of_another_assignment(mod
     assert files_with(RESULTS, tmp_path / "out") == []
 
 
-def test_a_handout_from_inside_the_modules_folder_has_no_reference(working_folder, run, tmp_path):
-    assert (
-        run("homework", "handout", tmp_path / "out", "--only", "commit", cwd=working_folder).returncode == 0
-    )
+def test_a_handout_from_a_copy_of_the_modules_folder_has_no_reference(module, run, tmp_path):
+    copy = shutil.copytree(module, tmp_path / "commit")
+
+    assert run("homework", "handout", tmp_path / "out", "--only", "commit", cwd=copy).returncode == 0
     assert files_with(RESULTS, tmp_path / "out") == []
 
 
@@ -176,10 +188,7 @@ def test_a_forgotten_file_of_the_scripts_tests_stops_the_handout(top, run, tmp_p
 
 
 def test_two_modules_can_have_files_of_the_same_name(module, run, tmp_path):
-    exam = module.with_name("exam")
-    exam.mkdir()
-    for file in module.glob("*.py"):
-        shutil.copyfile(file, exam / file.name.replace("commit", "exam", file.stem != "two_phase_commit"))
+    exam = copy_module(module.with_name("exam"), "exam")
     for folder, name in (module, "commit"), (exam, "exam"):
         (folder / "sizes.py").write_text(f"{name.upper()} = 1\n", encoding="utf-8")
         with (folder / f"{name}_cases.py").open("a", encoding="utf-8") as cases:
@@ -203,15 +212,15 @@ def test_test_cases_that_search_a_folder_for_their_data_are_refused(module, run,
     assert "cases/one.json" in process.stderr
 
 
-def test_a_protocols_copy_in_the_top_folder_stays_out_of_the_handout(top, module, run, tmp_path):
-    shutil.copy(module / "two_phase_commit.py", top)
+def test_a_references_copy_in_the_top_folder_stays_out_of_the_handout(top, module, run, tmp_path):
+    shutil.copy(module / "commit_reference.py", top)
 
     assert run("homework", "handout", tmp_path / "out", "--only", "commit").returncode == 0
     assert files_with(RESULTS, tmp_path / "out") == []
 
 
-def test_a_protocols_copy_in_the_top_folder_does_not_run_in_place_of_a_solution(top, module, run, tmp_path):
-    shutil.copy(module / "two_phase_commit.py", top)
+def test_a_references_copy_in_the_top_folder_does_not_run_in_place_of_a_solution(top, module, run, tmp_path):
+    shutil.copy(module / "commit_reference.py", top)
     (tmp_path / "wrong.py").write_text(WRONG, encoding="utf-8")
 
     assert "SCORE 75 of 100" in run("homework", "commit", tmp_path / "wrong.py").stdout
@@ -254,3 +263,60 @@ def test_a_handouts_protocol_can_call_an_assigned_function_at_its_import(top, mo
         protocol.write('FIRST = decision(["ready"])\n')
 
     assert "SCORE 100 of 100" in students_score(run, tmp_path, top)
+
+
+MARKER = "Only-the-instructor-may-read-this"
+PLANTED = f"""
+from functools import singledispatch
+from pathlib import Path
+ANSWERS = (Path(__file__).parent / "data" / "answers.txt").read_text()  # {MARKER}
+class Solver:
+    def solve(self): return "{MARKER}"
+decision = singledispatch(decision)
+@decision.register(dict)
+def _(states): return Solver().solve(), "{MARKER}"
+"""
+
+
+@pytest.mark.parametrize("place", ["top/docs/examples/commit", "top", "elsewhere"])
+def test_no_handout_has_a_marker_of_the_reference_file_its_data_or_a_patch(top, module, run, tmp_path, place):
+    (module / "data").mkdir()
+    additions = {"commit_reference.py": PLANTED, "data/answers.txt": MARKER, "commit_guesses.patch": MARKER}
+    for name, text in additions.items():
+        with (module / name).open("a", encoding="utf-8") as file:
+            file.write(text)
+    if tmp_path / place != module:
+        shutil.copytree(module, tmp_path / place, dirs_exist_ok=True)
+        shutil.rmtree(module)
+
+    process = run("homework", "handout", tmp_path / "out", "--only", "commit", cwd=tmp_path / place)
+
+    assert process.returncode == 0, process.stderr
+    assert files_with([MARKER], tmp_path / "out") == []
+
+
+def test_no_handout_has_the_references_data_from_another_folder(module, run, tmp_path):
+    (module.parent / "answers.txt").write_text(MARKER, encoding="utf-8")
+    with (module / "commit_reference.py").open("a", encoding="utf-8") as reference:
+        reference.write('ANSWERS, PAGE = "../answers.txt", "../../tutorial.md"\n')
+
+    assert run("homework", "handout", tmp_path / "out", "--only", "commit").returncode == 0
+    assert (files_with([MARKER], tmp_path / "out"), (tmp_path / "out/docs/tutorial.md").exists()) == (
+        [],
+        True,
+    )
+
+
+def test_the_generated_file_is_not_listed_as_included(top, run, tmp_path):
+    listed = (top / project_files.LIST).read_text(encoding="utf-8")
+    (top / project_files.LIST).write_text(listed.replace("docs/examples/commit/", "# "), encoding="utf-8")
+
+    lines = run("homework", "handout", tmp_path / "out", "--only", "commit").stderr.splitlines()
+
+    assert [line.split()[0] for line in lines if "commit_reference.py" in line] == ["replaced"]
+
+
+def test_notes_in_a_folder_that_no_handout_has_do_not_stop_it(top, run, tmp_path):
+    (top / "docs/teaching/my-notes.md").touch()
+
+    assert run("homework", "handout", tmp_path / "out", "--only", "causal").returncode == 0

@@ -182,7 +182,7 @@ def test_the_docs_of_the_site_include_no_private_file(clone, tmp_path, tmp_path_
 
 
 def test_a_module_in_the_current_directory_brings_only_its_own_files(tmp_path, monkeypatch):
-    assignment = dict.fromkeys(["bank.py", "bank_cases.py", "bank_in_place.py"], "")
+    assignment = dict.fromkeys(["bank.py", "bank_cases.py"], "")
     write(tmp_path, MODULE | assignment | {"bank_solution.py": "", "grades.csv": ""})
     monkeypatch.chdir(tmp_path)
     assert set(project_files.files_of_current_module(["bank"])) == {*MODULE, *assignment}

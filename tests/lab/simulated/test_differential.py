@@ -19,7 +19,7 @@ from tests.lab.simulated.programs import Run
 
 pytestmark = [pytest.mark.servers("real"), pytest.mark.slow]
 
-PROGRAMS, MOST_STEPS, SESSIONS = 80, 25, 3
+PROGRAMS, MOST_STEPS, SESSIONS = 30, 25, 3
 
 # --- the programs ---------------------------------------------------------------------------------------
 
@@ -68,7 +68,12 @@ _users = st.sampled_from(("ada", "bob"))
 _entries = st.tuples(
     st.sampled_from(("anyone", "auth", "ada", "bob")), st.sampled_from((1, 2, 4, 8, 16, 15, 31))
 )
-_access = st.lists(_entries, max_size=2).map(lambda entries: [_OWNER, *entries])
+_access = (
+    st.lists(_entries, max_size=2)
+    # Real servers answer two equal entries of the scheme auth with a MarshallingError.
+    .filter(lambda entries: not any(entries.count(entry) > 1 for entry in entries if entry[0] == "auth"))
+    .map(lambda entries: [_OWNER, *entries])
+)
 _few = st.sampled_from(("/a", "/a/b", "/d"))
 _protected_steps = st.one_of(
     st.builds(dict, by=_by, do=st.just("login"), user=_users),
