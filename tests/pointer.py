@@ -5,6 +5,7 @@ so no result depends on the machine's speed.
 """
 
 _SYSTEM_DOUBLE_CLICK_MS = 500
+_TIMES = "[performance.timeOrigin, Date.now() / 1000]"
 
 
 class Pointer:
@@ -13,7 +14,7 @@ class Pointer:
     def __init__(self, page, *, touch=False):
         self._page, self._touch = page, touch
         self._session = page.context.new_cdp_session(page)
-        self._time_s = page.evaluate("Date.now() / 1000")
+        self._loaded_at, self._time_s = page.evaluate(_TIMES)
         self._count = 0
         self.spot = {"x": 0, "y": 0}
 
@@ -24,6 +25,9 @@ class Pointer:
         box = control.bounding_box()
         self.spot = {"x": box["x"] + box["width"] * across, "y": box["y"] + box["height"] / 2}
         self._count = 0
+        loaded_at, now_s = self._page.evaluate(_TIMES)
+        if loaded_at != self._loaded_at:  # Chromium crashes at a click that is older than its page
+            self._loaded_at, self._time_s = loaded_at, max(self._time_s, now_s)
         return self
 
     def click(self, after_ms=1000):

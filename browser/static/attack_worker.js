@@ -12,7 +12,7 @@
 // Python stops most endless loops itself, by counting lines. These limits are for the others, such as a loop that catches
 // every exception. They are seconds for which the student watches one request run, and allow for a slow phone.
 const LIMITS_S = { load: 120, search: 180, position: 60 };
-export const TOO_LONG = "Your code did not finish, so it was stopped. Does it loop forever?";
+export const TOO_LONG = "Running your code took too long, so it was stopped.";
 
 /**
  * Calls a function when the page has been in sight for so many seconds. A browser may freeze the worker of a hidden tab,

@@ -46,7 +46,7 @@ function withFieldNames(message) {
 
 function versionOfVerdict() {
   const ran = new URLSearchParams(location.search);
-  const size = (name) => Number(ran.get(name) ?? form.elements[name].placeholder);
+  const size = (name) => Number(ran.get(name) ?? form.elements[name].dataset.default);
   if (ran.get("protocol") === "notes") return "Naive version";
   return size("r") + size("w") > size("n") ? "Correct version" : "Version with R + W ≤ N";
 }

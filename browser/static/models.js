@@ -105,7 +105,6 @@ function feedback(example, onWitness) {
   };
   const again = element("button", { type: "button", id: "again" }, "Try again");
   again.onclick = () => showAnew(example, { ticked: [], isRetry: true });
-  const following = examples[examples.indexOf(example) + 1];
   return [
     element(
       "div", { id: "score", class: `callout ${isRight(example) ? "good" : "bad"}`, tabindex: "-1" },
@@ -117,13 +116,20 @@ function feedback(example, onWitness) {
       element("a", { id: "edit", class: "button quiet", href: `judge.html#${new URLSearchParams({ history: example.history })}` }, "Edit this history"),
       again,
     ),
-    element(
-      "div", { class: "example-controls bottom-bar" },
-      following
-        ? element("a", { id: "next-example", class: "button primary", href: `#${following.id}` }, "Next example")
-        : element("a", { class: "button primary", href: "judge.html" }, "Write your own history"),
-    ),
   ];
+}
+
+/**
+ * Shows the link that leads on. Until the example is answered, "Check my answer" is the main button.
+ * @param {Example} example
+ * @param {boolean} isAnswered
+ */
+function showWayOn(example, isAnswered) {
+  const following = examples[examples.indexOf(example) + 1];
+  byId("next-example").setAttribute("href", `#${(following ?? example).id}`);
+  byId("next-example").classList.toggle("unused", !following);
+  byId("own-history").classList.toggle("unused", Boolean(following));
+  for (const id of ["next-example", "own-history"]) byId(id).classList.toggle("primary", isAnswered);
 }
 
 /**
@@ -167,6 +173,7 @@ function show(example) {
   )));
   byId("feedback").replaceChildren(...(isAnswered ? feedback(example, diagram.mark) : []));
   byId("feedback").hidden = !isAnswered;
+  showWayOn(example, isAnswered);
   byId("example").hidden = false;
   form.hidden = isAnswered;
   form.onsubmit = (event) => {

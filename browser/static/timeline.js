@@ -7,7 +7,7 @@ function receiveTimeline(drawTimeline) {
   const heading = document.querySelector("h1");
   const main = document.querySelector("main");
   main.style.display = "none";
-  heading.textContent = "A timeline appears here after a run.";
+  heading.textContent = "Loading the run …";
   addEventListener("message", function receive(event) {
     const isSandboxedFrame = window.origin === "null" && parent !== window;
     if (!isSandboxedFrame || event.source !== parent || event.origin !== location.origin) return;

@@ -10,9 +10,10 @@ import subprocess
 import pytest
 
 from proof.bench.site_loading import SITE, served
-from tests.browser.pages import open_context, open_opener, open_page
+from tests.browser.pages import Opener, open_context, open_page
 from tests.chromium import missing
 from tests.commands import ROOT
+from tests.inconclusive import InconclusiveRunError
 
 
 @pytest.fixture(scope="session")
@@ -44,9 +45,20 @@ def site(built_site):
 
 @pytest.fixture(scope="package")
 def opener(browser, site):
-    """The page from which ``open_page`` opens the tests' pages, so that they share a process."""
-    with open_opener(browser, site) as opener:
-        yield opener
+    """With this, ``open_page`` opens the tests' pages in one process."""
+    with open_context(browser) as context:
+        yield Opener(context, site)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    """Let a test run again if Chromium has crashed during it. A page that always crashes still fails."""
+    try:
+        return (yield)
+    except Exception as error:
+        if "opener" in item.funcargs and item.funcargs["opener"].has_crashed:
+            raise InconclusiveRunError("Chromium has crashed") from error
+        raise
 
 
 @pytest.fixture

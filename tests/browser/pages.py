@@ -47,19 +47,32 @@ def _remove_routes(*owners):
         owner.unroute_all(behavior="ignoreErrors")
 
 
-@contextmanager
-def open_opener(browser, site):
-    """Open the page that ``open_page`` needs, in a profile that stores no offline copy of the site.
+class Opener:
+    """Keeps the page that ``open_page`` needs, and makes its profile store no offline copy of the site.
 
     Chromium optimises Python's WebAssembly code again in each new process, which takes several seconds. The
     pages that this page opens run in its process, where the optimised code stays while this page holds it.
     """
-    with open_context(browser) as context:
+
+    def __init__(self, context, site):
+        self._context, self._site = context, site
+        self._page, self._crashed = None, []
         context.add_init_script(_NO_OFFLINE_COPY)
-        opener = context.new_page()
-        opener.goto(f"{site}/licences.txt")
-        opener.evaluate(_HOLD_PYTHON)
-        yield opener
+        context.on("page", lambda page: page.on("crash", lambda _: self._crashed.append(page)))
+
+    @property
+    def has_crashed(self):
+        """Whether Chromium's process has crashed since the last call of :meth:`page`."""
+        return bool(self._crashed)
+
+    def page(self):
+        """Return the page, or a new one after a crash."""
+        if self._page is None or self._page in self._crashed:
+            self._page = self._context.new_page()
+            self._page.goto(f"{self._site}/licences.txt")
+            self._page.evaluate(_HOLD_PYTHON)
+        self._crashed.clear()
+        return self._page
 
 
 @contextmanager
@@ -69,11 +82,12 @@ def open_page(opener):
     The block may open further pages in the profile and add routes to it, which are removed afterwards. A test
     that changes anything else of the profile, or needs an empty HTTP cache, must use ``open_context``.
     """
-    context = opener.context
+    parent = opener.page()
+    context = parent.context
     earlier = context.pages
-    opener.evaluate("localStorage.clear()")
-    with opener.expect_popup() as popup:
-        opener.evaluate("open().opener = null")
+    parent.evaluate("localStorage.clear()")
+    with parent.expect_popup() as popup:
+        parent.evaluate("open().opener = null")
     try:
         yield popup.value
     finally:

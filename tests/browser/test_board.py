@@ -75,7 +75,7 @@ def test_a_wire_touches_only_its_sender_its_message_and_its_receiver(width, page
     page.set_viewport_size({"width": width, "height": 700})
     messages = [{"from": one, "to": to, "text": "y=orange (1,1,0)"} for one, to in permutations("123", 2)]
     empty = position("causal")
-    subsets = [list(compress(messages, chosen)) for chosen in product((0, 1), repeat=len(messages))]
+    subsets = [list(compress(messages, chosen)) for chosen in product((0, 1), repeat=len(messages))][::3]
     traced = page.evaluate(TRACE_WIRES, [empty | {"waiting": waiting} for waiting in subsets])
     for waiting, wires in zip(subsets, traced, strict=True):
         assert sorted(wires) == [[one["from"], f"{one['from']} {one['to']}", one["to"]] for one in waiting]

@@ -37,9 +37,10 @@ def own_pages(tmp_path, monkeypatch):
     return tmp_path / "own"
 
 
-@pytest.mark.parametrize("name", ["eventual", "primary-backup", "quorum", "causal", "commit"])
-def test_a_protocol_chapter_has_four_parts(name):
-    assert [part.id for part in chapter(name).parts] == ["watch", "predict", "break", "write"]
+def test_a_protocol_chapter_has_four_parts():
+    parts = {found.id: [part.id for part in found.parts] for found in chapters.chapters()}
+    for name in ("eventual", "primary-backup", "quorum", "causal", "commit"):
+        assert parts[name] == ["watch", "predict", "break", "write"], name
 
 
 def test_the_causal_chapter_leads_to_the_models_and_a_course_module_has_no_number():

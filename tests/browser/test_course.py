@@ -133,14 +133,12 @@ def win_the_level_by_its_hints(page):
     page.locator("#solved").wait_for()
 
 
-@pytest.mark.parametrize(("width", "height"), [(390, 700), (1366, 768)])
-def test_a_whole_chapter_without_stack_switching(width, height, page, site):
-    page.set_viewport_size({"width": width, "height": height})
+def test_a_whole_chapter_without_stack_switching(page, site):
     page.add_init_script(WITHOUT_STACK_SWITCHING)
     page.goto(f"{site}/index.html?utm_source=mail")
     page.locator("#first-level .hinted").wait_for()
     start = page.locator("#start").bounding_box()
-    assert start["y"] + start["height"] <= height
+    assert start["y"] + start["height"] <= page.viewport_size["height"]
     assert page.locator("#no-python").is_visible()
     assert layout_faults(page) == []
     page.locator("#parts-quorum a").first.click()

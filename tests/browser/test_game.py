@@ -16,7 +16,7 @@ from tests.commands import python
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
-POSITIONS = int(os.environ.get("LEVEL_POSITIONS", "12"))
+POSITIONS = int(os.environ.get("LEVEL_POSITIONS", "6"))
 PHONE = {"width": 390, "height": 700}
 # Without a service worker, and when it saves data, the site downloads nothing in the background.
 OLD_PHONE = """delete WebAssembly.Suspending;

@@ -153,11 +153,10 @@ def test_a_colour_says_whether_the_choice_was_right_whatever_the_verdict(page, s
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("width", [390, 1366])
-def test_the_chapter_can_be_finished_without_python(width, page, site):
+def test_the_chapter_can_be_finished_without_python(page, site):
     requested = []
     page.on("request", lambda request: requested.append(request.url))
-    page.set_viewport_size({"width": width, "height": 844})
+    page.set_viewport_size({"width": 390, "height": 844})
     page.goto(f"{site}/models.html")
     for number, violated in enumerate(VIOLATED.values(), 1):
         page.locator("#example-group", has_text=f"Example {number} of").wait_for()

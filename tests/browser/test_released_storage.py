@@ -1,16 +1,22 @@
 """These tests open the progress, drafts and game addresses from the sites of release 14.0 and later."""
 
 import json
+from itertools import takewhile
 
 import pytest
 
 from tests.browser.pages import block_python
-from tests.released import RELEASES, files_of
+from tests.released import HERE, RELEASES, files_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 # By release, the parts that are finished now because they lacked only a level that has been merged.
 NEWLY_FINISHED = {"14.0": 3}
+
+
+def since(first):
+    """Return the releases from this one on, except those that share an earlier release's sample."""
+    return [one for one in RELEASES[RELEASES.index(first) :] if (HERE / one / "site_storage.json").exists()]
 
 
 def sample_of(release):
@@ -20,7 +26,7 @@ def sample_of(release):
     return sample | {"newly_finished": NEWLY_FINISHED.get(release, 0)}
 
 
-@pytest.fixture(params=RELEASES[RELEASES.index("14.0") :])
+@pytest.fixture(params=since("14.0"))
 def recorded(request):
     return sample_of(request.param)
 
@@ -65,20 +71,24 @@ def test_the_drafts_are_unchanged(visit, recorded):
 
 
 def test_each_address_of_a_game_shows_the_same_game(visit, recorded):
-    for game in recorded["games"]:
+    """Of the games that an earlier sample has too, only one is opened again."""
+    earlier = takewhile(lambda sample: sample != recorded, map(sample_of, since("14.0")))
+    seen = [game for sample in earlier for game in sample["games"]]
+    first, *others = recorded["games"]
+    for game in (first, *(game for game in others if game not in seen)):
         page = visit(game["address"])
         assert page.locator("#game[data-status]").get_attribute("data-status") == game["status"], game
         assert page.locator("#game .operation").all_text_contents() == game["history"]
 
 
-@pytest.mark.parametrize("recorded", RELEASES[RELEASES.index("19.0") :], indirect=True)
+@pytest.mark.parametrize("recorded", since("19.0"), indirect=True)
 def test_the_typed_histories_are_unchanged(visit, recorded):
     for address, history in recorded["shown"]["histories"].items():
         visit("licences.txt")  # a new fragment alone would not load the page
         assert visit(address).locator("textarea").input_value() == history
 
 
-@pytest.mark.parametrize("recorded", RELEASES[RELEASES.index("19.1") :], indirect=True)
+@pytest.mark.parametrize("recorded", since("19.1"), indirect=True)
 def test_the_options_of_the_checker_are_unchanged(visit, recorded):
     for address, options in recorded["shown"]["checker_options"].items():
         visit("licences.txt")

@@ -9,10 +9,12 @@ from tests.browser.test_course import steps_of
 from tests.browser.test_small_screens import HIDDEN
 from tests.browser.test_stored_state import at_first_question
 from tests.pointer import Pointer
+from tests.slow_cases import in_turn
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 STATE = "() => [location.href, {...localStorage}, document.querySelector('main').innerText]"
+CHAPTERS = ["eventual", "primary-backup", "quorum", "causal"]
 # The controls of chapter 5, each with the controls that lead to it.
 CHECK = "#guess button"
 CHAPTER_5 = [
@@ -127,8 +129,7 @@ def test_a_quick_second_click_on_hint_marks_the_move(page, site):
     assert page.locator(".hinted").count() == 1
 
 
-@pytest.mark.parametrize("size", [(1300, 800), (375, 553)], ids=str)
-@pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
+@pytest.mark.parametrize(("chapter", "size"), in_turn(CHAPTERS, [(1300, 800), (375, 553)]), ids=str)
 def test_next_stays_under_the_pointer_through_all_questions(chapter, size, page, site):
     page.set_viewport_size({"width": size[0], "height": size[1]})
     page.emulate_media(reduced_motion="reduce")
@@ -186,22 +187,21 @@ def test_a_dialog_does_not_confirm_where_it_was_opened(page, site):
     assert not pointer.is_over("dialog .primary")
 
 
-SIZES = pytest.mark.parametrize("size", [(1280, 800), (375, 553)], ids=str)
-
-
 def resized(page, size):
     page.set_viewport_size({"width": size[0], "height": size[1]})
     page.emulate_media(reduced_motion="reduce")
     return block_python(page)
 
 
-@SIZES
-def test_a_resting_mouse_leads_through_all_answered_examples(size, page, site, built_site):
+@pytest.mark.parametrize(
+    ("step", "size"), [(1, (1280, 800)), (3, (375, 553))], ids=["all answered", "some answered"]
+)
+def test_a_resting_mouse_leads_through_all_examples(step, size, page, site, built_site):
     ids = [example["id"] for example in json.loads((built_site / "tab" / "models.json").read_bytes())]
-    answers = {f"progress:/site/:answer/models/{name}": "causal" for name in ids}
+    answers = {f"progress:/site/:answer/models/{name}": "causal" for name in ids[::step]}
     resized(page, size).goto(f"{site}/licences.txt")
     page.evaluate("items => Object.assign(localStorage, items)", answers)
-    page.goto(f"{site}/models.html")
+    page.goto(f"{site}/models.html#{ids[0]}")
     pointer = Pointer(page).aim("#next-example")
     for number in range(2, len(ids) + 1):
         assert pointer.is_over("#next-example")
@@ -211,8 +211,40 @@ def test_a_resting_mouse_leads_through_all_answered_examples(size, page, site, b
     assert page.evaluate("[location.hash, {...localStorage}]") == [f"#{ids[-1]}", answers]
 
 
-@SIZES
-@pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
+# Each example is measured before and after its answer.
+BOXES_OF_THE_WAY_ON = """async (large) => {
+  const { style } = document.documentElement;
+  style.setProperty("--font-text", "'DejaVu Sans', Verdana"); // a wide font, as if Inter had not loaded
+  if (large) style.fontSize = "24px";
+  const boxes = [];
+  const note = () => {
+    const links = [...document.querySelectorAll(".bottom-bar a")];
+    const shown = links.filter((link) => link.checkVisibility({ visibilityProperty: true }));
+    boxes.push(JSON.stringify(shown.map((link) => link.getBoundingClientRect())));
+  };
+  for (const { hash } of [...document.querySelectorAll("#examples a")]) {
+    const changed = new Promise((done) => addEventListener("hashchange", done, { once: true }));
+    if (location.hash !== hash) await ((location.hash = hash), changed);
+    note();
+    document.getElementById("guess").requestSubmit();
+    note();
+  }
+  return boxes;
+}"""
+
+
+@pytest.mark.parametrize("large", [False, True], ids=["usual letters", "large letters"])
+@pytest.mark.parametrize("size", [(375, 553), (1366, 768), (1920, 1080)], ids=str)
+def test_the_way_on_has_one_box_in_every_example_answered_or_not(size, large, page, site):
+    resized(page, size).goto(f"{site}/models.html")
+    page.locator("#example").wait_for()
+    boxes = page.evaluate(BOXES_OF_THE_WAY_ON, large)
+    assert len(boxes) == 2 * page.locator("#examples :is(.right, .wrong)").count() > 0
+    assert set(boxes) == {boxes[0]}
+    assert len(json.loads(boxes[0])) == 1
+
+
+@pytest.mark.parametrize(("chapter", "size"), in_turn(CHAPTERS, [(375, 553), (1280, 800)]), ids=str)
 def test_a_resting_mouse_leads_through_every_scene_of_watch(chapter, size, page, site):
     resized(page, size).goto(f"{site}/{chapter}-watch.html")
     pointer = Pointer(page).aim(".scene-next")
@@ -224,8 +256,14 @@ def test_a_resting_mouse_leads_through_every_scene_of_watch(chapter, size, page,
     page.wait_for_url(f"**/{chapter}-predict.html*")
 
 
-@pytest.mark.parametrize("size", [(1280, 800), (768, 1024), (375, 553)], ids=str)
-@pytest.mark.parametrize("level", ["stale-replica", "old-primary", "overlap&r=1&w=2", "answer-first"])
+@pytest.mark.parametrize(
+    ("level", "size"),
+    in_turn(
+        ["stale-replica", "old-primary", "overlap&r=1&w=2", "answer-first"],
+        [(375, 553), (1280, 800), (768, 1024)],
+    ),
+    ids=str,
+)
 def test_a_resting_mouse_undoes_a_won_level(level, size, page, site):
     resized(page, size).goto(f"{site}/game.html?level={level}")
     page.locator("#game[data-status]").wait_for()
@@ -245,7 +283,7 @@ def test_a_resting_mouse_undoes_a_won_level(level, size, page, site):
         page.wait_for_url(lambda url, address=address: url == address)
 
 
-@SIZES
+@pytest.mark.parametrize("size", [(1280, 800), (375, 553)], ids=str)
 @pytest.mark.parametrize(
     ("game", "delivered", "neighbour"),
     [

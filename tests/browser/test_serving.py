@@ -188,11 +188,10 @@ def test_a_page_that_went_offline_says_so_and_recovers(context, site):
     assert result(page).startswith("VERDICT violated")
 
 
-@pytest.mark.parametrize("tour", ["easy", "medium", "hard", "causal"])
-def test_a_tour_needs_no_late_download(page, site, tour):
-    """One module that browser/build/compile.py does not list would double the download."""
+def test_the_causal_tour_needs_no_late_download(page, site):
+    """test_site.py runs the other tours without that download."""
     page.route("**/rest.pack", lambda route: route.fulfill(status=503))
-    page.goto(f"{site}/index.html?demo={tour}&seed=7")
+    page.goto(f"{site}/index.html?demo=causal&seed=7&operations=20")
     page.locator("#verdict", has_text="VERDICT held").wait_for()
 
 

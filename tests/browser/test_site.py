@@ -14,6 +14,7 @@ from tests.app.classroom.live.test_downloads import saved
 from tests.browser.pages import accessibility_faults, confined, open_page, replace_code, result, submit
 from tests.commands import ROOT, python
 from tests.homework.eventual_answers import RIGHT
+from tests.homework.few_runs import shortened_on_the_site
 from tests.homework.habits import with_habits
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -44,11 +45,15 @@ class TestALiveDemo:
     @staticmethod
     def tab(demo, opener, site):
         with open_page(opener) as page, confined(page, site) as tab:
-            tab.goto(f"{site}/index.html?demo={demo}&seed=7")
+            if demo in DEMOS:  # one module that browser/build/compile.py lacks would double a tour's download
+                tab.route("**/rest.pack", lambda route: route.fulfill(status=503))
+            tab.goto(f"{site}/index.html?demo={demo}&seed=7&operations=20")
             yield tab
 
     def test_prints_the_same_in_a_tab_as_in_a_terminal(self, demo, tab):
-        terminal = python("-m", "lab", "tour", demo, "--simulated", "--seed", "7").stdout
+        terminal = python(
+            "-m", "lab", "tour", demo, "--simulated", "--seed", "7", "--operations", "20"
+        ).stdout
         assert text(tab) == TERMINAL_LINES.sub("", terminal).replace(
             "add the option --seed 7", "use the seed 7 again"
         )
@@ -110,13 +115,14 @@ def test_assignment_can_be_graded_solved_and_saved(tab, site, tmp_path):
     answer = tmp_path / "eventual.py"
     answer.write_text((ROOT / "homework" / "eventual.py").read_text(encoding="utf-8"), encoding="utf-8")
     assert text(tab) == python("-m", "homework", "eventual", answer).stdout
-    replace_code(tab, RIGHT)
+    right = shortened_on_the_site(RIGHT, "homework/grading/eventual_cases.py")
+    replace_code(tab, right)
     grade.click()
     assert text(tab).endswith("SCORE 100 of 100: all steps passed\n")
     with tab.expect_download() as download:
         tab.locator("#save").click()
     assert download.value.suggested_filename == "eventual.py"
-    assert download.value.path().read_text(encoding="utf-8").strip() == RIGHT.strip()
+    assert download.value.path().read_text(encoding="utf-8").strip() == right.strip()
     tab.reload()
     assert "def newer" in tab.locator(".cm-content").text_content()
 

@@ -6,6 +6,7 @@ import pytest
 
 from tests.browser.pages import block_python
 from tests.browser.test_course import steps_of
+from tests.slow_cases import in_turn
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
@@ -57,8 +58,11 @@ def test_the_card_of_a_win_is_in_the_window(page, site, built_site):
     assert box["y"] + box["height"] <= 701
 
 
-@pytest.mark.parametrize("chapter", ["eventual", "primary-backup", "quorum", "causal"])
-@pytest.mark.parametrize("size", [(375, 553), (667, 375)], ids=str)
+@pytest.mark.parametrize(
+    ("chapter", "size"),
+    in_turn(["eventual", "primary-backup", "quorum", "causal"], [(375, 553), (667, 375)]),
+    ids=str,
+)
 def test_a_question_is_in_sight_with_its_picture_and_all_answers(chapter, size, page, site):
     page.set_viewport_size({"width": size[0], "height": size[1]})
     page.goto(f"{site}/{chapter}-predict.html")
@@ -98,10 +102,10 @@ def test_check_my_answer_comes_after_the_last_choice(page, site):
     assert check["y"] >= last["y"] + last["height"]
 
 
-@pytest.mark.parametrize("size", [(820, 650), (667, 375), (375, 553)], ids=str)
-def test_each_marked_move_is_in_sight_with_the_controls(size, page, site, built_site):
-    page.set_viewport_size({"width": size[0], "height": size[1]})
-    for level in json.loads((built_site / "tab" / "levels.json").read_bytes()):
+def test_each_marked_move_is_in_sight_with_the_controls(page, site, built_site):
+    levels = json.loads((built_site / "tab" / "levels.json").read_bytes())
+    for level, (width, height) in in_turn(levels, [(375, 553), (667, 375), (820, 650)]):
+        page.set_viewport_size({"width": width, "height": height})
         page.goto(f"{site}/game.html?level={level['id']}")
         page.locator("#game[data-status]").wait_for()
         hint = page.get_by_role("button", name="Hint")

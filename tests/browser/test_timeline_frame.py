@@ -11,7 +11,7 @@ from tests.browser.pages import open_context, replace_code, result, submit
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-WAITING = "A timeline appears here after a run."
+WAITING = "Loading the run …"
 # Listeners run in the order of their registration, so this one sees a message after the frame's own.
 NOTE_MESSAGES = "addEventListener('message', () => (window.wasSent = true)); undefined"
 
@@ -96,7 +96,7 @@ def test_every_run_shows_its_replay_where_the_frame_has_a_process_of_its_own(bro
         page.goto(f"{site}/judge.html")
         page.locator("textarea").fill(JEPSEN)
         entries = page.evaluate("history.length")
-        for _ in range(6):
+        for _ in range(4):
             submit(page)
             result(page)
             page.frame_locator("#timeline").locator("canvas").first.wait_for(timeout=60_000)

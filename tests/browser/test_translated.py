@@ -45,6 +45,18 @@ def test_the_checker_shows_its_results(page, site):
     assert page.locator("[data-model=linearizable][data-verdict=violated]").count() == 1
 
 
+def test_the_default_quorum_tour_is_called_the_correct_version(page, site):
+    page.goto(f"{site}/demos.html")
+    translate(page)
+    page.select_option("[name=demo]", "hard")
+    page.uncheck("[name=step]")
+    page.locator("[name=operations]").evaluate("field => field.value = 4")
+
+    submit(page)
+
+    assert "Correct version" in page.locator("#verdict.callout").get_attribute("data-label")
+
+
 def test_the_address_of_a_tour_names_the_current_act(page, site):
     page.goto(f"{site}/demos.html")
     translate(page)

@@ -8,6 +8,7 @@ import pytest
 from browser.build.chapters import chapters
 from homework.grading.grader import grade
 from homework.grading.isolated_run import load_assignment
+from lab.exercise_patches import EXERCISES
 from tests.browser.pages import (
     accessibility_faults,
     block_python,
@@ -135,16 +136,17 @@ def test_an_exception_in_a_green_thread_gives_no_green_result(page, site):
     assert re.search(r"NameError: .* \(quorum.py, line \d+\)", page.locator("#outcome").text_content())
 
 
-def test_every_exercise_shows_its_violation_with_the_default_settings(page, site, built_site):
+def test_every_scenario_shows_its_violation_with_the_default_settings(page, site, built_site):
+    """A course module's exercises are searched, which is slow. test_course_modules.py finds their bugs."""
     listed = json.loads((built_site / "tab" / "exercises.json").read_bytes())["exercises"]
-    names = [exercise["name"] for exercise in listed if exercise["world"] not in user_modules()]
+    names = [exercise["name"] for exercise in listed if exercise["name"] in EXERCISES]
     page.goto(f"{site}/break.html")
     for name in names:
         page.locator("#choice").select_option(name)
         submit(page)
         assert outcome(page) == "bad", name
         assert page.locator("#explanation").is_visible(), name
-    assert {"small_quorums", "commit_ready_first"} <= {*names}
+    assert "small_quorums" in names
 
 
 def test_runs_that_miss_an_exercises_bug_are_not_shown_as_a_success(page, site):
@@ -172,7 +174,7 @@ def test_an_endless_loop_or_a_syntax_error_is_reported_with_its_line(code, messa
 
 
 def test_a_search_counts_its_seeds_and_does_not_call_the_changed_code_correct(page, site):
-    page.goto(f"{site}/break.html?exercise=commit_guesses")
+    page.goto(f"{site}/break.html?exercise=commit_ready_first")  # its search needs its `first_seed`
     submit(page)
     page.locator("#outcome", has_text=re.compile(r"Seed \d+ of 60")).wait_for()
     assert outcome(page) == "bad"
@@ -198,7 +200,7 @@ def test_grading_ends_code_that_is_endless_without_a_loop(page, site):
     submit(page)
     page.evaluate("window.hurry = true")
     assert outcome(page) == "warn"
-    assert "loop forever" in page.locator("#outcome").text_content()
+    assert "took too long" in page.locator("#outcome").text_content()
 
 
 def test_an_invalid_field_is_unfolded(page_without_python, site):

@@ -398,6 +398,7 @@ def workload(group: ReplicaGroup) -> None:
 DEMO = Demo(
     name="causal",
     program="python -m app.demo.causal",
+    title="Tour: Causal consistency",
     claim="Show causal consistency and the four session guarantees, with version vectors.",
     guarantee="causal convergence and the four session guarantees",
     opening=opening,

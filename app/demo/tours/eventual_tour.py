@@ -296,6 +296,7 @@ def unused_options(options: Options) -> list[str]:
 DEMO = Demo(
     name="easy",
     program="tour easy",
+    title="Tour: Eventual consistency",
     claim="Show eventual consistency: five replicas keep copies of one configuration up to date.",
     guarantee="eventual convergence, monotonic reads, no lost update",
     opening=opening,

@@ -304,6 +304,7 @@ def unused_options(options: Options) -> list[str]:
 DEMO = Demo(
     name="medium",
     program="tour medium",
+    title="Tour: Primary-backup",
     claim="Show primary-backup replication: a write succeeds only when two disks have the data.",
     guarantee="durability of acknowledged writes, no aborted write stored, one copy of each request",
     opening=opening,

@@ -360,11 +360,12 @@ def unused_options(options: Options) -> list[str]:
 DEMO = Demo(
     name="hard",
     program="tour hard",
+    title="Tour: Quorums",
     claim="Show quorum replication: of N replicas, a write needs W and a read needs R.",
     guarantee="linearizable register",
     opening=opening,
     play=play,
-    judge=judge_registers,
+    judge=partial(judge_registers, names_keys=False),  # the acts speak of one value, which has no name
     world="quorum",
     quorum=True,
     pods=pods_needed,

@@ -18,6 +18,7 @@ class Act:
         variant: "naive", "full", or None if the run has no naive version.
         events: The events in their order.
         verdict: The ``verdict`` event that is shown with the act, if any.
+        is_opening: Whether the act only sets a demo up, before any version of the protocol runs.
     """
 
     number: int
@@ -26,11 +27,13 @@ class Act:
     variant: str | None = None
     events: list[Event] = field(default_factory=list)
     verdict: Event | None = None
+    is_opening: bool = False
 
 
 def split_acts(trace: Trace) -> list[Act]:
     """Return the acts of a trace. The first has the number 0, and has all events if the run has no acts."""
-    acts = [Act(0, trace.header["title"])]
+    is_opening = any(event["kind"] == "chapter" for event in trace.events)
+    acts = [Act(0, trace.header["title"], is_opening=is_opening)]
     variant = None
     # An exercise runs only the correct version's code, with a flaw patched in, so it must not be called that.
     has_naive = any(event["kind"] == "chapter" and event["protocol"] == "notes" for event in trace.events)
@@ -41,8 +44,9 @@ def split_acts(trace: Trace) -> list[Act]:
         kind = event["kind"]
         if kind == "chapter":
             variant = _VARIANTS[event["protocol"]] if has_naive and not is_weak else None
+            is_opening = False
         elif kind == "act":
-            acts.append(Act(len(acts), event["title"], event.get("scene"), variant))
+            acts.append(Act(len(acts), event["title"], event.get("scene"), variant, is_opening=is_opening))
         elif kind == "verdict":
             _attach(event, acts, act_of_operation)
         else:

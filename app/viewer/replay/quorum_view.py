@@ -449,7 +449,7 @@ class QuorumView(View):
             rule = ""
             if replies[first] == chosen:
                 rule = f" In a tie, the read takes the first replica with the highest version: {first.name}."
-            if self._was_written_after(ties[0].value, chosen.value):
+            if self._was_written_after(call, ties[0].value, chosen.value):
                 return (
                     f"{rival} is newer, but both have version {chosen.counter}, "
                     f"because each replica counts only its own writes.{rule}"
@@ -482,23 +482,34 @@ class QuorumView(View):
         )
 
     def _missed_value(self, call: Call, chosen: Content) -> str:
-        """Say where a newer value is, if a read that is part of a violation has missed it."""
-        if call.invoke["operation"] not in self.material.witness or chosen.write_id is None:
-            return ""
-        row = next(iter(call.notes)).row
-        contents = {
-            lane.name: self._content(path) for path, lane in self._replicas.items() if lane.row == row
-        }
-        newest = max(filter(None, contents.values()), key=lambda content: content.counter, default=chosen)
-        if newest.counter <= chosen.counter:
-            return ""
-        holders = listing(name for name, content in contents.items() if content == newest)
-        return f" The newer {shown(newest.value)} is {'only ' if self.is_simulated else ''}on {holders}."
+        """Name a value that a read had to see, if the operations that prove a violation show one.
 
-    def _was_written_after(self, later: str, earlier: str) -> bool:
-        """Return whether a write of ``later`` began after a write of ``earlier`` had returned."""
-        first, second = self._writes.get(earlier), self._writes.get(later)
-        return bool(first and second and first.ending and first.ending["at_ns"] <= second.invoke["at_ns"])
+        A higher version is not enough, because weak quorums can give a later write a lower version.
+        """
+        if call.invoke["operation"] not in self.material.witness:
+            return ""
+        for number in sorted(self.material.witness, reverse=True):
+            invoke, ending = self.state.invokes.get(number), self.state.returns.get(number)
+            if not (invoke and ending and ending["outcome"] == "ok" and invoke["key"] == call.invoke["key"]):
+                continue
+            value = (ending if invoke["op"] == "read" else invoke)["value"]
+            if ending["at_ns"] < call.invoke["at_ns"] and self._was_written_after(call, value, chosen.value):
+                names = listing(lane.name for lane in self._replies(call))
+                return f" It had to see the newer {shown(value)}, but {names} replied without that value."
+        return ""
+
+    def _was_written_after(self, read: Call, later: object, earlier: str) -> bool:
+        """Return whether every write of ``earlier`` was complete before any write of ``later`` began."""
+        writes = [
+            event
+            for event in self.state.invokes.values()
+            if event["op"] != "read" and event["key"] == read.invoke["key"]
+        ]
+        begins = [event["at_ns"] for event in writes if event["value"] == later]
+        ends = [self.state.returns.get(event["operation"]) for event in writes if event["value"] == earlier]
+        if not begins or (earlier and not ends):  # only the empty value needs no write
+            return False
+        return all(end and end["outcome"] == "ok" and end["at_ns"] <= min(begins) for end in ends)
 
     def invoked(self, event: Event) -> None:
         """Tell that a client begins an operation, and remember which operation writes which value."""

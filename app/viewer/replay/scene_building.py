@@ -29,6 +29,8 @@ _VIEWS = {
 }
 # The workload of the traces that the fixture `zookeeper` records.
 _TEST = "pytest"
+# The client that writes a scenario's initial value, before the first act.
+_SCENARIO_SETUP = "init"
 _MOST_SOURCE_LINES = 4
 _HARNESS_FILES = ("demo_", "app/demo/", "app/harness/", "proof/")
 _CHECKER_TIME = re.compile(r" at \d+\.\d{3} s(?:,(?= before))?")
@@ -165,7 +167,8 @@ def _has_story(act: Act) -> bool:
 
 def _start(act: Act, witness: Collection[int], *, is_preparation: bool) -> int:
     """Return the index of the first event to tell. The events before it only set the scene."""
-    clients = {event["participant"] for event in act.events if event["kind"] == "invoke"} - {SETUP}
+    preparing = {SETUP, _SCENARIO_SETUP} if is_preparation else {SETUP}
+    clients = {event["participant"] for event in act.events if event["kind"] == "invoke"} - preparing
     for index, event in enumerate(act.events):
         kind = event["kind"]
         if (
@@ -177,7 +180,7 @@ def _start(act: Act, witness: Collection[int], *, is_preparation: bool) -> int:
             return index  # a client may read before the operation in which it uses the value
         if kind == "caption" or (kind in ("invoke", "observe") and event["operation"] in witness):
             return index
-        if (kind == "invoke" and event["participant"] != SETUP) or (kind == "fault" and not event["ends"]):
+        if (kind == "invoke" and event["participant"] in clients) or (kind == "fault" and not event["ends"]):
             return index
     return len(act.events) if is_preparation else 0
 
@@ -280,6 +283,7 @@ def _scene_data(scene: Scene, name: str, sources: dict[tuple[str, int, str, str]
         "alignment": None,
         "verdict": verdict and {"outcome": verdict["outcome"], "sentence": _verdict_sentence(act)},
         **({"failure": failure} if failure else {}),
+        **({"isOpening": True} if act.is_opening else {}),
     } | pack(scene.board, frozenset(verdict["witness"] if verdict else ()), sources_of)
 
 

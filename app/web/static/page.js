@@ -64,6 +64,7 @@ const stream = new Stream({
   snapshot(all) {
     const before = master;
     master = all.pod;
+    found("bench").classList.add("known");
     showPods(all.pods);
     job.reset(all.jobs, all.tasks, all.kinds);
     showObject(all.object);

@@ -4,6 +4,8 @@
 
 // A second click counts on a form field, and on a control that steps through something, if it got the first click too.
 const REPEATING = "[data-repeats], input, select, textarea";
+// On a control that must not act twice, the browser alone decides what a double click is, by the system's time limit.
+const ONCE = "[data-once]";
 // A click is the second of a double click if it is this close to the last click that counted.
 const DOUBLE_MS = 300;
 const DOUBLE_PX = 30;
@@ -34,6 +36,7 @@ function repeatingControl(target) {
  */
 function isDouble(first, { event, control, identity }, count) {
   if (!first) return count > 1 && event.timeStamp < DOUBLE_MS; // the first click has opened this page, at the time 0
+  if (count > 1 && event.target instanceof Element && event.target.closest(ONCE)) return true;
   if (first.event === event || (control && control === first.control)) return false;
   const distance = Math.hypot(event.clientX - first.event.clientX, event.clientY - first.event.clientY);
   const isSameSpot = distance < DOUBLE_PX && (count > 1 || event.pointerType === "touch"); // Safari does not count taps

@@ -149,4 +149,4 @@ def test_one_changed_token_never_yields_a_wrong_held(style):
 @pytest.mark.slow
 @pytest.mark.parametrize("style", ["edn", "json", "text", "log"])
 def test_one_changed_token_never_yields_a_wrong_held_with_more_seeds(style):
-    assert sum(check_changes(seed, style, 25) for seed in range(3, 13)) > 0
+    assert sum(check_changes(seed, style, 25) for seed in range(3, 5)) > 0

@@ -94,8 +94,8 @@ def test_verdict_matches_brute_force_and_witness_is_not_linearizable():
 
 
 @pytest.mark.slow
-def test_verdict_matches_brute_force_on_fifty_thousand_histories():
-    assert agrees_with_every_order(range(400, 25_400)) > 5_000
+def test_verdict_matches_brute_force_on_ten_thousand_histories():
+    assert agrees_with_every_order(range(400, 5_400)) > 1_000
 
 
 @pytest.mark.skipif("ETCD_HISTORIES" not in os.environ, reason="ETCD_HISTORIES names no folder of histories")

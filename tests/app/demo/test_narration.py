@@ -7,15 +7,23 @@ from types import SimpleNamespace
 from unittest.mock import MagicMock
 
 import pytest
+from hypothesis import given, strategies as st
 
 from app.checker.demo_checks import _replicas_down
 from app.checker.history import successful_reads, writes
 from app.checker.json_lines import read_history
+from app.consistency.engine.transaction_steps import (
+    ACK_RECEIVED,
+    ON_BACKUPS_DISK,
+    ON_PRIMARYS_DISK,
+    PUBLISHED,
+)
 from app.consistency.eventual import Copy
 from app.consistency.quorum import Quorum
 from app.demo import eventual_replicas as copies_module, quorum_replicas
 from app.demo.console_output import Story
 from app.demo.eventual_replicas import ConfigReplicas
+from app.demo.primary_backup_group import in_causal_order
 from app.demo.quorum_replicas import ReplicaSet
 from app.demo.tours import (
     eventual_tour,
@@ -178,6 +186,26 @@ def test_the_steps_of_a_write_are_printed_in_causal_order(default_run):
     primary, backup = actors[0], actors[2]
     assert primary != backup
     assert actors == [primary, primary, backup, primary, primary, "user"]
+
+
+def test_a_copy_that_overtakes_the_primarys_reply_is_printed_after_the_request():
+    saved, copied = (1.0, "node-1", ON_PRIMARYS_DISK), (2.0, "node-2", ON_BACKUPS_DISK)
+    reported = [saved, copied, (3.0, "node-1", PUBLISHED)]
+    assert in_causal_order(reported) == [saved, (2.0, "node-1", PUBLISHED), copied]
+
+
+@given(st.data())
+def test_the_steps_are_in_causal_order_whenever_the_request_and_the_copy_are_reported(data):
+    """Both are reported after the primary's write and before the ACK arrives, possibly at the same time."""
+    between = st.integers(1, 4)
+    times = {ON_PRIMARYS_DISK: 0, PUBLISHED: data.draw(between), ON_BACKUPS_DISK: data.draw(between)}
+    times |= {ACK_RECEIVED: 5, "committed": 6}
+    reported = [(at, "backup" if step == ON_BACKUPS_DISK else "primary", step) for step, at in times.items()]
+
+    shown = in_causal_order(data.draw(st.permutations(reported)))
+
+    assert [step for _, _, step in shown] == list(times)
+    assert all(0 <= at <= times[step] for at, _, step in shown)
 
 
 # --- a result that must not happen is marked as unexpected --------------------------------------------------

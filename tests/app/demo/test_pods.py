@@ -49,7 +49,7 @@ def concurrent_runs(five_workers, tmp_path_factory):
     five_workers.heal()
     files = {demo: tmp_path_factory.mktemp(demo) / "history.jsonl" for demo in DEMOS}
     before = five_workers.sessions()
-    runs = [(demo, *PODS, "--history", str(files[demo])) for demo in DEMOS]
+    runs = [(demo, *PODS, "--operations", "80", "--history", str(files[demo])) for demo in DEMOS]
     played = dict(zip(DEMOS, run_concurrently(runs, five_workers.zookeeper, SLOW_S), strict=True))
     histories = {}
     for demo, file in files.items():
@@ -144,7 +144,8 @@ def test_a_killed_worker_is_named_and_the_verdict_depends_on_the_rest(
     pods, demo, moment, pod, status, verdict
 ):
     """The worker's process gets a real SIGKILL."""
-    with RunningDemo(demo, *PODS, "--protocol", "full", zookeeper=pods.zookeeper) as playing:
+    options = (*PODS, "--protocol", "full", "--operations", "40")
+    with RunningDemo(demo, *options, zookeeper=pods.zookeeper) as playing:
         playing.wait_for(moment, SLOW_S)
         kill(pods, pod)
         played = playing.finish(SLOW_S)

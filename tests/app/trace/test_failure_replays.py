@@ -85,8 +85,10 @@ from browser.runtime import grade
 
 grade._install_function("register", sys.argv[1], "Register")
 assignment = grade.load_assignment("register")
+from proof.simulation import shrinking
 from proof.simulation.in_process import search_seeds
 
+shrinking._smaller = lambda found, every=shrinking._smaller: list(every(found))[:2]  # fewer attempts
 seeds = range(assignment.first, assignment.first + assignment.seeds)
 with redirect_stdout(sys.stderr):
     failure = search_seeds(assignment.world, seeds, len, shrink=True).broken

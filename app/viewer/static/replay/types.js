@@ -31,6 +31,7 @@
  * @property {number[]} faults The steps at which faults begin.
  * @property {number} partLength The number of steps in each part.
  * @property {(Part | string)[]} parts A string is a StoredPart as compressed JSON in base64.
+ * @property {boolean} [isOpening] Whether the act only sets a demo up.
  * @property {string[]} [failure] The lines of a failed test's message.
  * @property {Tree | string} [tree] Only the general view has it. A string is compressed JSON in base64.
  */

@@ -111,13 +111,14 @@ class Viewer {
 
   /**
    * Show a scene, together with its partner if both versions are being compared.
-   * @param {string | number | undefined} wanted The scene's id or index. The default is the first violation.
+   * @param {string | number | undefined} wanted The scene's id or index. The default is the first violation,
+   *   or else the first scene after the opening.
    * @param {Place} [start]
    */
   show(wanted, start) {
     const { scenes } = this.replay;
     const byId = (/** @type {unknown} */ id) => scenes.find((scene) => scene.id === id);
-    const usual = scenes.find((scene) => scene.verdict?.outcome === "violated") ?? scenes[0];
+    const usual = scenes.find((scene) => scene.verdict?.outcome === "violated") ?? scenes.find((scene) => !scene.isOpening) ?? scenes[0];
     const scene = wanted === undefined ? usual : typeof wanted === "number" ? scenes[wanted] : byId(wanted);
     if (!scene) throw new RangeError(`The replay has no scene ${wanted}.`);
     const partner = byId(scene.partner);

@@ -56,7 +56,7 @@ def test_a_result_is_named_after_the_upload(with_result):
 def test_a_download_without_a_master_says_so(with_result):
     with_result.page.route("**/download/*", lambda route: route.abort())
     with_result.press("#result a")
-    with_result.says("#said", "Nothing was downloaded", "master")
+    with_result.says("#said", "Nothing was downloaded", "no response arrived")
 
 
 def test_a_name_in_the_recent_jobs_brings_its_job_into_sight(with_result):

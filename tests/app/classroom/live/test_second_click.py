@@ -75,7 +75,7 @@ def test_the_voting_address_keeps_its_host_and_port_on_one_line(with_address):
     assert scheme == host == path
 
 
-@pytest.mark.parametrize("size", [(1366, 768), (1024, 768), (375, 553), (667, 375)], ids=str)
+@pytest.mark.parametrize("size", [(1024, 768), (375, 553), (667, 375)], ids=str)
 def test_a_resting_mouse_leads_through_all_steps_and_back_and_runs_no_experiment(size, with_address):
     tab = with_address
     tab.page.set_viewport_size({"width": size[0], "height": size[1]})

@@ -71,6 +71,15 @@ def test_without_a_connection_the_page_shows_no_running_job_and_keeps_the_marks_
     assert tab.page.locator("#object .last-known").is_visible()
 
 
+def test_a_page_that_has_never_reached_a_master_claims_no_state(tab_of):
+    tab = tab_of(blank=True)
+    tab.page.route("**/events*", lambda route: route.abort())
+    tab.goes_there()
+    tab.says("#connection", "No connection to the master")
+    assert not tab.page.locator(".last-known:visible").count()
+    assert not tab.page.text_content("#object-name")
+
+
 def test_a_cut_off_master_claims_no_convergence_and_its_failover_is_timed_from_the_cut(tab, cluster):
     old = cluster.who("master")
     size = tab.page.text_content(".card.master dl > div:nth-child(2) dd")

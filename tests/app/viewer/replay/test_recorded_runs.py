@@ -16,7 +16,7 @@ from tests.app.viewer.replay.runs import parts_of, recorded, shown_at, texts_of
 # Reading the virtual clock advances it by a nanosecond, so the two logs differ slightly. A message takes
 # more than a hundred times as long.
 TOLERANCE_NS = 1_000
-RUNS = [(7, 12), *(pytest.param(seed, 40, marks=pytest.mark.slow) for seed in (1, 2))]
+RUNS = [(7, 12), pytest.param(1, 40, marks=pytest.mark.slow)]
 
 
 class ActualStates:

@@ -55,6 +55,19 @@ def open_html(shared_tab, tmp_path):
     assert problems == []
 
 
+def test_a_replay_without_a_violation_opens_at_the_first_act_after_the_opening(open_html):
+    builder = TraceBuilder()
+    builder.add("act", title="The hosts start")
+    builder.write("green")
+    builder.add("chapter", protocol="full")
+    for version, title in enumerate(("first", "second"), 2):
+        builder.add("act", title=title, scene=title)
+        builder.write(title, version)
+    assert (
+        open_html(page("tour", [], builder.trace())).get_by_label("Act", exact=True).input_value() == "first"
+    )
+
+
 @cache
 def demo_page(view):
     return page(view, [], recorded(view)[0])

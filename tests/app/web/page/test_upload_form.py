@@ -3,6 +3,7 @@
 import pytest
 
 from app.mapreduce.master.job_list import MAX_LISTED
+from tests.pointer import Pointer
 
 pytestmark = pytest.mark.slow
 
@@ -23,6 +24,31 @@ def test_a_file_keeps_its_key_until_its_outcome_is_known(tab):
     tab.says("#said", "attempt 4")
 
     assert len(set(keys)) == 1
+
+
+@pytest.mark.parametrize("button", ["#upload button", "#sample-text", "#sample-picture"])
+def test_a_slow_double_click_uploads_once_although_the_first_upload_has_ended(button, tab):
+    tab.page.route("**/upload", lambda route: route.fulfill(json={"job_id": "0" * 32}))
+    tab.page.set_checked("#share", False)
+    tab.choose(b"a word", "a.txt")
+    tab.page.evaluate("window.submits = 0; addEventListener('submit', () => submits++)")
+    pointer = Pointer(tab.page).aim(button).click()
+    tab.says("#said", "was stored")
+    assert pointer.is_over(button)
+
+    pointer.click(450)
+    assert tab.page.evaluate("submits") == 1
+    pointer.click(1000)
+    assert tab.page.evaluate("submits") == 2
+
+
+def test_an_unanswered_publication_of_chunk_size_leaves_no_claim_about_it(tab):
+    tab.page.route("**/config", lambda route: route.abort())
+    said = """async () => {
+        await (await import("./static/samples.js")).share(61, "words.txt");
+        return document.getElementById("config-said").textContent;
+    }"""
+    assert not tab.page.evaluate(said)
 
 
 def test_a_refused_upload_leaves_chunk_size_alone(tab):
