@@ -25,6 +25,7 @@ log = logging.getLogger(__name__)
 
 _START_TIMEOUT_S = 60.0  # the imports take several seconds on a busy machine
 _EXIT_TIMEOUT_S = 5.0  # wait after SIGKILL: the kernel may have to free several hundred MiB
+_GRACE_S = 1.0  # for a job's children to exit after SIGTERM
 _POLL_S = 0.005
 _MAX_REPLY_BYTES = 16  # the server sends only a word or a number
 _ENVIRONMENT = {
@@ -181,11 +182,21 @@ class Fork:
                 self._lifeline.shutdown(socket.SHUT_WR)
             if self._wait() is None:
                 log.warning("the fork server did not end process %d", self.pid)
-                subprocesses.signal_group(self.pid, signal.SIGKILL)
-                shutil.rmtree(self._folder, ignore_errors=True)
+                self._end_without_the_server()
         finally:
             self._calls.close()
             self._lifeline.close()
+
+    def _end_without_the_server(self) -> None:
+        """Send SIGTERM first, which multiprocessing's resource tracker survives to remove shared memory."""
+        try:
+            subprocesses.signal_group(self.pid, signal.SIGTERM)
+            with eventlet.Timeout(_GRACE_S, False):
+                while subprocesses.signal_group(self.pid, 0):
+                    eventlet.sleep(_POLL_S)
+        finally:
+            subprocesses.signal_group(self.pid, signal.SIGKILL)
+            shutil.rmtree(self._folder, ignore_errors=True)
 
     def _wait(self) -> int | None:
         """Return the exit status, or None if the server does not report it in time."""

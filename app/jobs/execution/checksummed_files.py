@@ -9,7 +9,7 @@ import errno
 import mmap
 from base64 import b64decode, b64encode
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from pydantic import BaseModel, NonNegativeInt
@@ -133,5 +133,6 @@ def new_file(path: Path) -> Iterator[None]:
     except FileExistsError:
         raise  # the file belongs to another writer, so keep it
     except BaseException:
-        path.unlink(missing_ok=True)
+        with suppress(PermissionError):  # Windows cannot delete a file that a job has left open
+            path.unlink(missing_ok=True)
         raise

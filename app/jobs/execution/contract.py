@@ -121,12 +121,6 @@ def result_bytes(method: str, result: Buffer) -> memoryview:
     return view.cast("B") if view.c_contiguous and view.nbytes else memoryview(view.tobytes())
 
 
-def check_output(out: Path) -> None:
-    """Raise ContractError unless ``finish`` has created this file."""
-    if not out.is_file():
-        raise ContractError("finish() wrote no output file: it must create the file `out`")
-
-
 @contextmanager
 def explaining_buffers(method: str) -> Iterator[None]:
     """Add the remedy as a note to an exception that comes from mistaking the type of an argument."""

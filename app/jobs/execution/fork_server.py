@@ -3,10 +3,11 @@
 For each process, the worker sends the path of a temporary folder and two sockets. The job process serves
 calls on the first. The server keeps the second, which is the *lifeline*. It ends the process when the worker
 closes the lifeline, as the system does for a worker that is killed. After the clean-up, the server sends the
-exit status through the lifeline.
+exit status through the lifeline. If the server itself is killed, Linux ends the process and its children.
 """
 
 import ctypes
+import fcntl
 import importlib
 import os
 import select
@@ -19,12 +20,14 @@ import time
 import traceback
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import NoReturn
 
 from app.jobs.execution import message_framing
 from app.project.subprocesses import signal_group
 
+_PR_SET_PDEATHSIG = 1
 _PR_SET_CHILD_SUBREAPER = 36
 _GRACE_S = 1.0  # for a job's children to exit after each signal
 _POLL_S = 0.002
@@ -38,6 +41,7 @@ def serve(worker: socket.socket, run: Callable[[socket.socket], None]) -> NoRetu
     """
     if sys.platform == "linux":  # adopt a job's orphans, which nobody would reap in a container
         ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1)
+    server, (reading_end, writing_end) = os.getpid(), os.pipe()
     message_framing.send(worker, b"ready")
     while True:
         folder, calls = _receive_socket(worker)
@@ -51,13 +55,15 @@ def serve(worker: socket.socket, run: Callable[[socket.socket], None]) -> NoRetu
                 if pid == 0:
                     worker.close()
                     lifeline.close()
-                    _become_job_process(folder, lambda: run(calls))  # noqa: B023 (it is called at once)
+                    os.close(writing_end)
+                    _become_job_process(folder, server, reading_end, partial(run, calls))
                 calls.close()
                 try:
                     message_framing.send(worker, b"%d" % pid)
                     _wait_for_exit_or_close(pid, lifeline)
                 finally:
                     status = _end(pid)
+                shutil.rmtree(folder, ignore_errors=True)  # the status says that nothing is left
                 with suppress(OSError):  # the worker does not wait for it
                     message_framing.send(lifeline, b"%d" % status)
         finally:
@@ -71,9 +77,10 @@ def _receive_socket(worker: socket.socket) -> tuple[str, socket.socket]:
         return os.fsdecode(text), socket.socket(fileno=os.dup(file.fileno()))
 
 
-def _become_job_process(folder: str, run: Callable[[], None]) -> NoReturn:
+def _become_job_process(folder: str, server: int, pipe: int, run: Callable[[], None]) -> NoReturn:
     try:
         os.setsid()  # its children join its process group
+        _end_with_the_server(server, pipe)
         os.environ["TMPDIR"] = tempfile.tempdir = folder
         importlib.invalidate_caches()  # a module may be newer than the server's list of its folder
         run()
@@ -81,6 +88,20 @@ def _become_job_process(folder: str, run: Callable[[], None]) -> NoReturn:
     except BaseException:  # noqa: BLE001 (it must not reach the server's loop)
         traceback.print_exc()
     finally:
+        os._exit(1)
+
+
+def _end_with_the_server(server: int, pipe: int) -> None:
+    """Let Linux send the first signals of :func:`_end` when the server dies, as the worker may be dead too.
+
+    Only the server has the writing end of ``pipe``, so that end closes when the server dies.
+    """
+    if sys.platform == "linux":
+        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
+        fcntl.fcntl(pipe, fcntl.F_SETOWN, -os.getpgrp())
+        fcntl.fcntl(pipe, fcntl.F_SETSIG, signal.SIGTERM)
+        fcntl.fcntl(pipe, fcntl.F_SETFL, os.O_ASYNC)
+    if os.getppid() != server:  # it has died already
         os._exit(1)
 
 

@@ -37,6 +37,16 @@ class Mine(Lines):
 
 JOB = Mine()
 """
+# The inner function refers to itself and to the file, so the file stays open after the return.
+LEAVING_OPEN = """
+    def finish(self, given, results, about, out):
+        file = {}
+        def write(rest):
+            if rest:
+                file.write(rest[:1])
+                write(rest[1:])
+        write(bytes(given))
+"""
 
 
 @dataclass(frozen=True)
@@ -192,6 +202,11 @@ REFUSED = _rows("""
     def split(self, source, array, size): return Split(list(cut_text(source, size)), {})
 # no output -> no output file
     def finish(self, given, results, about, out): return given
+# output kept open -> left `out` open
+    def finish(self, given, results, about, out):
+        import os
+        self.descriptor = os.open(out, os.O_WRONLY | os.O_CREAT)  # a file object would warn in a later test
+        os.write(self.descriptor, given)
 """)
 
 # On the workers, the outcome of these jobs depends on which process gets which call.

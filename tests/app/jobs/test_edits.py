@@ -68,7 +68,8 @@ def process(project):
 def mapped(process, name, upload):
     """Return what a task of the upload, which is a folder, finds in the file with this name."""
     upload.mkdir(exist_ok=True)
-    call = Map(job="mine", phase=name, piece=EMPTY, given=EMPTY, about={}, out=upload / "out", most_inline=0)
+    task = {"phase": name, "piece": EMPTY, "given": EMPTY, "about": {}, "out": upload / "out"}
+    call = Map(job="mine", upload=str(upload), most_inline=0, **task)
     call.out.unlink(missing_ok=True)
     process.call(call)
     return call.out.read_text()
@@ -122,7 +123,8 @@ def test_a_master_uses_an_edited_file_whichever_call_is_its_first(process, proje
     assert mapped(process, "text", tmp_path / f"before-{kind.__name__}") == "old"
     write_text(project, "new")
 
-    given = {"job": "mine", "results": [], "about": {"name": "text"}, "out": tmp_path / "upload.out"}
+    given = {"job": "mine", "results": [], "about": {"name": "text"}, "out": tmp_path / "out"}
+    given["upload"] = str(tmp_path)
     if kind is Cut:
         call = Cut(job="mine", source=tmp_path / "source", array=tmp_path / "array", chunk_size=1)
         assert process.call(call).extension == ".new"

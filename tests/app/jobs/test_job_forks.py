@@ -14,6 +14,7 @@ import pytest
 from app import jobs
 from app.jobs.execution.calls import Check, JobProcessLost
 from app.jobs.job import Unusable
+from app.mapreduce import job_forks
 from app.mapreduce.job_process import JobProcess
 from tests.conftest import ROOT, eventually
 
@@ -41,6 +42,7 @@ pool, lock = ProcessPoolExecutor(1, context), multiprocessing.get_context("spawn
 made.update(pids=[os.getpid(), pool.submit(os.getpid).result()], folder=tempfile.mkdtemp())
 made.update(semaphore=lock._semlock.name)
 """
+HANG = "import ctypes; ctypes.PyDLL(None).sleep(90)"  # no other thread or signal handler of Python runs
 WORKER = """
 import sys
 from pathlib import Path
@@ -125,6 +127,13 @@ def test_the_next_upload_finds_nothing_of_a_pool(upload, method, capfd):
     assert "leaked" not in capfd.readouterr().err
 
 
+def test_a_crash_is_reported_only_after_its_many_files_are_removed(upload, source):
+    many = "for name in range(2000): os.mkdir(f'{made[\"folder\"]}/{name}')"
+    with pytest.raises(JobProcessLost):
+        upload(f"import os, tempfile\nmade['folder'] = tempfile.gettempdir()\n{many}\nthen = 'os._exit(3)'")
+    assert not Path(made_by(source)["folder"]).exists()
+
+
 def test_a_crash_is_noticed_and_leaves_nothing_although_a_pool_holds_the_socket(upload, source):
     with pytest.raises(JobProcessLost, match="exited with status 3"):
         upload(POOL.format("fork") + "then = 'os._exit(3)'")
@@ -158,7 +167,7 @@ def test_stop_lets_the_server_finish_a_clean_up_that_another_thread_has_begun(pr
     assert remains(made) == []
 
 
-@pytest.mark.parametrize("then", ["", "import ctypes; ctypes.PyDLL(None).sleep(90)"], ids=["idle", "busy"])
+@pytest.mark.parametrize("then", ["", HANG], ids=["idle", "busy"])
 def test_a_killed_worker_leaves_nothing(source, then):
     source.write_text(POOL.format("forkserver") + f"then = {then!r}")
     with subprocess.Popen([sys.executable, "-c", WORKER, source], cwd=ROOT, stdin=subprocess.PIPE) as worker:
@@ -167,6 +176,32 @@ def test_a_killed_worker_leaves_nothing(source, then):
         finally:
             worker.kill()
     eventually(lambda: not remains(made_by(source)), timeout_s=30)
+
+
+@pytest.mark.linux("a signal at the death of a parent")
+def test_a_hanging_job_ends_when_its_worker_and_its_fork_server_are_killed(source, monkeypatch):
+    monkeypatch.setenv("TMPDIR", str(source.parent))  # nobody is left to remove the job's folder
+    ignoring = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN); "
+    source.write_text(POOL.format("fork") + f"made['server'] = os.getppid(); then = {ignoring + HANG!r}")
+    with subprocess.Popen([sys.executable, "-c", WORKER, source], cwd=ROOT, stdin=subprocess.PIPE) as worker:
+        try:
+            eventually(source.with_name("made").exists, timeout_s=60)
+            made = made_by(source)
+            worker.send_signal(signal.SIGSTOP)  # or it could end the job before it dies
+            os.kill(made["server"], signal.SIGKILL)
+        finally:
+            worker.kill()
+    eventually(lambda: remains(made) == [Path(made["folder"])], timeout_s=30)
+
+
+def test_a_killed_fork_server_leaves_nothing_of_its_job(process, upload, monkeypatch):
+    monkeypatch.setattr(job_forks, "_GRACE_S", 5.0)  # for a busy machine
+    made = upload(POOL.format("fork") + "made['server'] = os.getppid()")
+    os.kill(made["server"], signal.SIGKILL)
+
+    process.stop()
+
+    eventually(lambda: not remains(made), timeout_s=30)
 
 
 def test_a_killed_fork_server_is_replaced_and_its_process_ends(upload):

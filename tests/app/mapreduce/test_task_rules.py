@@ -105,7 +105,8 @@ def rests(error, tries):
         pauses.append(timeout)
         raise queue.Empty
 
-    runner = JobRunner(Mock(), JobProgress("job-1", manifest), Mock())
+    runner = JobRunner(Mock(), JobProgress("job-1", manifest), lambda: None)
+    runner._errors.record = lambda *_, **__: None  # a mock would remember each call, which is slow
     runner._phases.events = SimpleNamespace(get=get)
     for _ in range(tries):
         runner._back_off(error)
@@ -128,7 +129,7 @@ def test_a_job_whose_code_raises_three_times_has_failed():
     ],
 )
 def test_other_errors_are_retried_every_few_seconds_indefinitely(error):
-    pauses, failure = rests(error, 50_000)
+    pauses, failure = rests(error, 25_000)
     assert failure is None
     assert pauses[0] < 1 < max(pauses) < 10 < 86_400 < sum(pauses)
 

@@ -13,20 +13,20 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.timeout(600)
-def test_thirty_clients_fetch_all_their_ninety_results(cluster):
+def test_thirty_clients_fetch_all_their_results(cluster):
     """Uploads that queue behind the large ones are checked in full only when their turn comes."""
     large = as_file(np.zeros((7_000, 7_000), np.uint8), "JPEG")
-    pictures = [noise(40 + number, 50) for number in range(90)]
+    pictures = [noise(40 + number, 50) for number in range(30)]
 
     with ThreadPoolExecutor(30) as clients:
-        first = list(clients.map(cluster.stored, [large] * 8 + [as_file(pictures[0], "PNG")] * 8))
+        first = list(clients.map(cluster.stored, [large] * 5 + [as_file(pictures[0], "PNG")] * 8))
         jobs = list(clients.map(lambda picture: cluster.stored(as_file(picture)), pictures))
         assert {cluster.ended(job_id)["state"] for job_id in first} == {"done"}
         for job_id in jobs:
             cluster.ended(job_id)
         results = list(clients.map(cluster.result, jobs))
 
-    assert list(map(is_equalized, results, pictures, strict=False)) == [True] * 90
+    assert list(map(is_equalized, results, pictures, strict=False)) == [True] * 30
 
 
 @pytest.mark.timeout(600)

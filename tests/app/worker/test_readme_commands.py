@@ -48,6 +48,8 @@ def test_documented_curl_commands_give_correct_results(cluster, tmp_path):
 def test_a_tour_with_live_workers_holds(cluster, line):
     command = f"export ZK_HOSTS={cluster.hosts}; {shlex.join([sys.executable, *python_arguments(line)])}"
     command = command.replace("--watch 60", "--watch 8")  # only a user who deletes pods needs 60 s
+    if "--participants" in line:
+        command += " --operations 40"
 
     process = ended("sh", "-c", command, env=surroundings())
 

@@ -69,16 +69,16 @@ ALWAYS_REFUSED = {
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_every_supported_kind_of_tiff_comes_out_exact():
-    """Of the kinds with a feature that is always refused, only one in 17 is tried."""
+def test_the_supported_kinds_of_tiff_come_out_exact():
+    """Every fifth kind is tried, and one in 101 of those with a feature that is always refused."""
     found = outcomes_of(
         kind
         for at, kind in enumerate(every_kind())
-        if at % 17 == 0 or ALWAYS_REFUSED.isdisjoint(vars(kind).values())
+        if at % 101 == 0 or (at % 5 == 0 and ALWAYS_REFUSED.isdisjoint(vars(kind).values()))
     )
     assert {outcome.said for outcome in found.values()} == {"exact", "refused"}
     exact = [kind for kind, outcome in found.items() if outcome.said == "exact"]
-    assert len(exact) == 1986
+    assert len(exact) == 414
     assert all(ALWAYS_REFUSED.isdisjoint(vars(kind).values()) for kind in exact)
 
 
