@@ -66,6 +66,7 @@ _LONGEST = (
     "tests/browser/test_course.py",
     "classroom lesson",
     "tests/released/test_manual.py",
+    "tests/proof/simulation/test_workloads.py",
     "tests/proof/bench/test_bench.py",
     "classroom",
     "tests/browser/",

@@ -128,6 +128,7 @@ MADE = {
     "guest_list.py",
     "guests.py",
     "guests_cases.py",
+    "guests_reference.py",
     "guests_no_version.patch",
     "NAME.py",
     "SCRIPT.py",

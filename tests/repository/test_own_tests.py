@@ -87,7 +87,9 @@ def test_a_test_file_may_name_the_plugin(clone, plugin):
 
 
 def test_an_older_python_is_refused_in_one_line(clone, tmp_path):
-    (tmp_path / "older.py").write_text("import sys\nsys.version_info = (3, 12, 0)", encoding="utf-8")
+    """Python 3.10 has no ``getmembers_static``. With its version, other plugins would need backports."""
+    older = "import inspect, sys\nsys.version_info = (3, 12, 0)\ndel inspect.getmembers_static"
+    (tmp_path / "older.py").write_text(older, encoding="utf-8")
     output = run_pytest(clone, "pytest -p older", PYTHONPATH=str(tmp_path))
     assert re.fullmatch(r"ERROR: Python 3\.15 is needed.*install\.md.*", output.strip())
 

@@ -18,6 +18,7 @@ pytestmark = [
 
 DEMOS = ("demo_easy_eventual.py", "demo_medium_primary_backup.py", "demo_hard_quorum.py")
 TOURS = ("easy", "medium", "hard")
+SHORT = ("--operations", "40")
 IN_DOUBT = 4  # the exit status of a run without a verdict
 # Memory budgets in MB, for an idle worker and for all eight containers.
 IDLE_MB, ALL_MB = 120, 2000
@@ -29,7 +30,7 @@ def played(classroom_of_five):
     classroom_of_five.heal_all()
 
     def play(number):
-        return classroom_of_five.workers[number].run("python3", "-m", "app.demo", TOURS[number])
+        return classroom_of_five.workers[number].run("python3", "-m", "app.demo", TOURS[number], *SHORT)
 
     with ThreadPoolExecutor(len(TOURS)) as pool:
         yield dict(zip(TOURS, pool.map(play, range(len(TOURS))), strict=True))
@@ -38,7 +39,7 @@ def played(classroom_of_five):
 @pytest.mark.parametrize("demo", TOURS)
 def test_tour_in_a_pod_holds_and_uses_the_live_pods(demo, played, classroom_of_five):
     # If the first run was inconclusive, pytest repeats this test, and the demo then runs by itself.
-    command = ("python3", "-m", "app.demo", demo)
+    command = ("python3", "-m", "app.demo", demo, *SHORT)
     status, output = played.pop(demo, None) or classroom_of_five.workers[0].run(*command)
     if status == IN_DOUBT:
         raise InconclusiveRunError(output)

@@ -80,8 +80,8 @@ def test_rolling_restart_neither_loses_nor_repeats_an_upload(classroom):
 
 
 def roll_out(classroom):
-    """Replace each worker as the Deployment would: the new pod is ready before the old one stops."""
-    for old in list(classroom.workers):
+    """Replace a pod of each role as the Deployment would: the new pod is ready before the old one stops."""
+    for old in [classroom.who(role) for role in ("master", "backup", "worker")]:
         new = classroom.add()
         until(new.probed, new.last_words)
         status = classroom.remove(old)

@@ -22,8 +22,11 @@ CHAOS = [sys.executable, "-m", "proof", "chaos"]
 @pytest.fixture(scope="module")
 def report():
     """The JSON report of one run that ended with a verdict."""
-    result = ended(*CHAOS, "--minutes", "0.3", "--seed", "4", "--json", timeout=580)
-    if result.returncode == IN_DOUBT:
+    for minutes in ("0.3", "1.5"):  # on a busy machine, no write may succeed in the short run
+        result = ended(*CHAOS, "--minutes", minutes, "--seed", "4", "--json", timeout=290)
+        if result.returncode != IN_DOUBT:
+            break
+    else:
         raise InconclusiveRunError(result.stdout + result.stderr)
     assert result.returncode in (0, 1), result.stdout + result.stderr
     assert result.stdout, result.stderr
