@@ -31,7 +31,7 @@ _POLL_S = 0.2
 _EXIT_S = 60.0
 _BLOCKED = 113  # the exit status
 _SIGKILL, _SIGPROF = -9, -27  # Windows has no names for them
-# Messages cost CPU time too. The submission is not charged for them.
+# Messages cost CPU time too. The submission gets a fixed estimate of that time back, up to a limit.
 _MESSAGE_S, _REFUND_EVERY = 0.001, 100
 _MAX_REFUNDED = 2000  # messages during one call, so that an endless loop of callbacks ends soon
 

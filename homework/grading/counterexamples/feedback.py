@@ -31,7 +31,7 @@ def find_scenario(result: Result, file: Path) -> str:
     if not (is_suspect and is_complete and load_assignment(result.assignment).world in PROTOCOLS):
         return ""
     command = "homework.grading.counterexamples.search", result.assignment, str(TOP / file)
-    status, output = run_isolated(*command, workdir=TOP, within_s=_SEARCH_S, _temporary_cwd=True)
+    status, output = run_isolated(*command, workdir=TOP, within_s=_SEARCH_S)
     with suppress(ValueError, IndexError):
         return str(json.loads(output.splitlines()[-1])) if status == 0 else ""
     return ""

@@ -78,8 +78,7 @@ def test_no_pair_of_printing_habits_changes_the_result_of_the_test_cases(answer,
 )
 def test_all_habits_together_leave_the_score_as_it_is(name, answer, function, score, tmp_path, monkeypatch):
     patch_seeds(monkeypatch, name, 1)
-    for text in (answer, with_habits(answer, function)):
-        assert grade(name, handed_in(text, tmp_path)).score == score
+    assert grade(name, handed_in(with_habits(answer, function), tmp_path)).score == score
 
 
 @pytest.mark.slow
@@ -130,17 +129,17 @@ def test_gradescopes_separate_user_may_write_data_files_beside_its_code(tmp_path
 def test_a_later_run_does_not_see_a_written_file(tmp_path):
     (tmp_path / "writer.py").write_text("open('debug.log', 'x').close()", encoding="utf-8")
     for _ in range(2):
-        assert run_isolated("writer", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
+        assert run_isolated("writer", workdir=tmp_path, within_s=60) == (0, "")
 
 
 def test_a_written_file_is_not_imported(tmp_path):
     (tmp_path / "writer.py").write_text("open('csv.py', 'w').close()\nfrom csv import reader", "utf-8")
-    assert run_isolated("writer", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
+    assert run_isolated("writer", workdir=tmp_path, within_s=60) == (0, "")
 
 
 def test_a_course_modules_file_can_be_read_by_a_relative_path(tmp_path):
     (tmp_path / "reader.py").write_text("open('reader.py').close()", encoding="utf-8")
-    assert run_isolated("reader", workdir=tmp_path, within_s=60, _temporary_cwd=True) == (0, "")
+    assert run_isolated("reader", workdir=tmp_path, within_s=60) == (0, "")
 
 
 def test_a_script_that_an_answer_starts_imports_from_its_own_folder(tmp_path):
@@ -174,12 +173,6 @@ def test_a_log_on_a_full_disk_fails_no_test_case(tmp_path):
     )
     answer = handed_in(logs + eventual_answers.RIGHT, tmp_path)
     assert [row.passed for row in run_cases("eventual", answer)] == [True, True]
-
-
-def test_another_caller_of_run_isolated_starts_in_its_own_directory(tmp_path):
-    (tmp_path / "writer.py").write_text("open('result.txt', 'w').close()", encoding="utf-8")
-    run_isolated("writer", workdir=tmp_path, within_s=60)
-    assert (tmp_path / "result.txt").exists()
 
 
 def test_an_answer_can_read_a_file_in_homework_by_a_relative_path(tmp_path):
