@@ -7,9 +7,10 @@ from tests.browser.pages import block_python, open_page, type_keys
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 CLEAR = "<ControlOrMeta+a><Delete>"
+WRITE = "homework.html?assignment=quorum"
 
 
-@pytest.fixture(scope="module", params=["homework.html?assignment=quorum", "break.html"])
+@pytest.fixture(scope="module", params=[WRITE, "break.html"])
 def editor_page(request, opener, site):
     """Write or Break. All tests share the page."""
     with open_page(opener) as page:
@@ -33,6 +34,7 @@ def focused_text(page):
     return page.evaluate("document.activeElement.textContent")
 
 
+@pytest.mark.parametrize("editor_page", [WRITE], indirect=True)  # both pages have the same editor
 @pytest.mark.parametrize(
     ("keys", "typed"),
     [

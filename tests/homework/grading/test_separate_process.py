@@ -19,7 +19,6 @@ from random import Random
 from types import SimpleNamespace
 from typing import NamedTuple
 from unittest import mock
-from unittest.mock import Mock
 
 import pytest
 
@@ -119,7 +118,7 @@ def test_a_message_does_not_compare_the_copies_that_nobody_uses(load, monkeypatc
     submission = load("def nothing(given): pass")
     texts = [str(number) * 2 for number in range(100, 400)]  # with these, the table takes long to double
     submission.kept = tuple(texts)
-    differ = Mock(side_effect=copies.differ)
+    differ = mock.Mock(side_effect=copies.differ)
     monkeypatch.setattr(copies, "differ", differ)
     nothing = submission.nothing
 

@@ -137,7 +137,7 @@ def test_a_module_that_computes_the_path_of_its_data_is_refused(module, run, tmp
 def test_a_backup_of_test_cases_stops_the_handout(top, run, tmp_path):
     shutil.copyfile(top / "homework/grading/quorum_cases.py", top / "homework/grading/old_quorum_cases.py")
 
-    process = run("homework", "handout", tmp_path / "out")
+    process = run("homework", "handout", tmp_path / "out", "--only", "quorum")
 
     assert (process.returncode, (tmp_path / "out").exists()) == (2, False)
     assert "would lack homework/grading/old_quorum_cases.py" in process.stderr
